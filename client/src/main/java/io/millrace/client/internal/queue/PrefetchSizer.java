@@ -16,7 +16,8 @@ import java.util.concurrent.TimeUnit;
  * for messages. The size thus shows what the application can process, and an idle consumer keeps it for the next burst.
  *
  * <p>An application that polls with a timeout of zero gets only what is prefetched, and usually pauses if that is
- * nothing. Its next batch is therefore always prefetched, and its pauses are not busy time.
+ * nothing. Its next batch is therefore always prefetched, and its pauses are not busy time, up to a limit. Any other
+ * application that stops asking counts as slow, because it loses only a round trip if its messages return to the group.
  */
 final class PrefetchSizer {
     /** A credit can wait for the broker's previous request, and then for its own commit and the read of the payload. */
@@ -38,6 +39,9 @@ final class PrefetchSizer {
 
     /** Doubling is too slow if each step takes the several commits of a key run, or the pause between two polls. */
     private static final int FAST_GROWTH = 16;
+
+    /** An application that pauses longer may have stopped polling, and other consumers may be waiting for messages. */
+    private static final long PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
 
     /** Messages that the application has taken together, at a point in busy time. */
     private record Batch(long takenAtNanos, long messages) {}
@@ -61,8 +65,8 @@ final class PrefetchSizer {
     private int reserve;
     private boolean isPaused;
 
-    /** When the latest pause ended, in real time. */
-    private long resumedAtNanos;
+    /** When the latest pause has ended or will end at the latest, in real time. */
+    private long pauseEndNanos;
 
     private long horizonNanos = HORIZON_NANOS_MIN;
     private long lastRoundTripNanos;
@@ -71,7 +75,7 @@ final class PrefetchSizer {
     PrefetchSizer(int sizeMax, boolean acceptsKeyRuns, long nowNanos) {
         this.sizeMax = sizeMax;
         this.acceptsKeyRuns = acceptsKeyRuns;
-        this.resumedAtNanos = nowNanos;
+        this.pauseEndNanos = nowNanos;
         this.updatedAtNanos = nowNanos;
         this.roundTripDueAtNanos = nowNanos;
     }
@@ -80,13 +84,19 @@ final class PrefetchSizer {
     void onLoad(int heldMessages, int waitingRequests, long nowNanos) {
         advance(nowNanos);
         busyFraction = waitingRequests == 0 ? 1 : (double) heldMessages / (heldMessages + waitingRequests);
+        if (nowNanos - pauseEndNanos < 0) {
+            pauseEndNanos = nowNanos;
+        }
         isPaused = false;
     }
 
     /** Notes that the application has run out of messages and has stopped asking, until the next {@link #onLoad}. */
     void onPaused(long nowNanos) {
         advance(nowNanos);
-        busyFraction = 0;
+        busyFraction = 1;
+        if (!isPaused && reserve > 0) {
+            pauseEndNanos = nowNanos + PAUSE_NANOS_MAX;
+        }
         isPaused = true;
     }
 
@@ -145,16 +155,17 @@ final class PrefetchSizer {
 
     /** Returns whether a prefetched message should return to its group. Its wait is real time since the last pause. */
     boolean isOverdue(long bufferedAtNanos, long nowNanos) {
-        long waitedNanos = isPaused ? 0 : Math.min(nowNanos - bufferedAtNanos, nowNanos - resumedAtNanos);
-        return waitedNanos > OVERDUE_HORIZONS * horizonNanos;
+        return unpausedNanos(bufferedAtNanos, nowNanos) > OVERDUE_HORIZONS * horizonNanos;
+    }
+
+    /** Returns the part of an interval that is after the latest pause. */
+    private long unpausedNanos(long fromNanos, long nowNanos) {
+        return Math.max(0, Math.min(nowNanos - fromNanos, nowNanos - pauseEndNanos));
     }
 
     private void advance(long nowNanos) {
-        busyNanos += (long) (busyFraction * (nowNanos - updatedAtNanos));
+        busyNanos += (long) (busyFraction * unpausedNanos(updatedAtNanos, nowNanos));
         updatedAtNanos = nowNanos;
-        if (isPaused) {
-            resumedAtNanos = nowNanos;
-        }
         while (!processed.isEmpty() && busyNanos - processed.getFirst().takenAtNanos() > horizonNanos) {
             processedMessages -= processed.removeFirst().messages();
         }

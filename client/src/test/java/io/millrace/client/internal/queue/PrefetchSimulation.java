@@ -36,6 +36,9 @@ final class PrefetchSimulation implements Timers {
     /** Whether all messages have one key, and are sent as key runs. */
     boolean hasOneKey;
 
+    /** Whether the current pause of a polling loop never ends. */
+    boolean hasStoppedPolling;
+
     long finished;
     long returned;
     long leased;
@@ -110,22 +113,39 @@ final class PrefetchSimulation implements Timers {
     /** Starts a loop that takes batches without waiting until it gets none, and then pauses. */
     PrefetchSimulation startPolling(int batchSize, Duration pause) {
         List<QueueMessage> batch = consumer.receive(batchSize, Duration.ZERO);
-        schedule(batch.isEmpty() ? pause : vary(job).multipliedBy(batch.size()), () -> {
-            for (QueueMessage message : batch) {
-                var _ = message.ack();
-                finished++;
+        Duration time = batch.isEmpty() ? pause : vary(job).multipliedBy(batch.size());
+        finishAfter(time, batch, () -> {
+            if (!hasStoppedPolling || !batch.isEmpty()) {
+                startPolling(batchSize, pause);
             }
-            startPolling(batchSize, pause);
         });
         return this;
     }
 
-    private void process(QueueMessage message, Runnable next) {
-        schedule(vary(job), () -> {
-            var _ = message.ack();
-            finished++;
+    /** Starts a loop that waits for batches until it has finished this many jobs, and whose last request times out. */
+    PrefetchSimulation startDraining(int batchSize, int jobs) {
+        CompletableFuture<List<QueueMessage>> request = consumer.receiveAsync(batchSize);
+        if (finished == jobs) {
+            schedule(Duration.ofMillis(100), () -> request.complete(List.of()));
+        } else {
+            var _ = request.thenAccept(batch -> finishAfter(
+                    vary(job).multipliedBy(batch.size()), batch, () -> startDraining(batchSize, jobs)));
+        }
+        return this;
+    }
+
+    private void finishAfter(Duration time, List<QueueMessage> batch, Runnable next) {
+        schedule(time, () -> {
+            for (QueueMessage message : batch) {
+                var _ = message.ack();
+                finished++;
+            }
             next.run();
         });
+    }
+
+    private void process(QueueMessage message, Runnable next) {
+        finishAfter(vary(job), List.of(message), next);
     }
 
     void produce(long messages) {

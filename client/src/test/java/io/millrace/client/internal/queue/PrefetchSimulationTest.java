@@ -108,6 +108,30 @@ class PrefetchSimulationTest {
     }
 
     @Test
+    void loopThatStopsReceivingKeepsOnlyWhatItHasAskedFor() {
+        var simulation = new PrefetchSimulation(1, QueueSettings.DEFAULT, Duration.ofNanos(1_000), ROUND_TRIP);
+        simulation.startDraining(10, 2_000).produce(2_000);
+        assertThat(simulation.runFor(ofSeconds(1))).isEqualTo(2_000);
+
+        simulation.produce(BACKLOG);
+        simulation.runFor(ofMillis(600));
+        assertThat(simulation.leased).isEqualTo(10);
+    }
+
+    @Test
+    void loopThatStopsPollingKeepsOnlyItsNextBatches() {
+        var simulation = new PrefetchSimulation(1, QueueSettings.DEFAULT, Duration.ofNanos(1_000), ROUND_TRIP);
+        simulation.startPolling(10, ofSeconds(1)).produce(BACKLOG);
+        simulation.runFor(ofMillis(3_500));
+
+        simulation.hasStoppedPolling = true;
+        simulation.runFor(ofSeconds(8));
+        assertThat(simulation.leased).isGreaterThan(100);
+        simulation.runFor(ofSeconds(3));
+        assertThat(simulation.leased).isEqualTo(20);
+    }
+
+    @Test
     void hotKeyOfANewConsumerNeedsFewRuns() {
         var simulation = new PrefetchSimulation(1, BUS, Duration.ofNanos(20_000), ofMillis(400)).startWorkers();
         simulation.hasOneKey = true;
