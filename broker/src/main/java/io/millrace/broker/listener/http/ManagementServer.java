@@ -252,8 +252,9 @@ public final class ManagementServer implements Http1Handler {
 
     private CompletionStage<Http1Response> route(Http1Call call) {
         Http1Request request = call.request();
-        if (!call.connection().isOpen()) {
-            throw HttpException.malformed("its connection is closed");
+        // The client may have timed out while the request was queued, and would then repeat the change.
+        if (!call.connection().isOpen() && !request.method().equals(HttpMethod.GET)) {
+            throw HttpException.malformed("the client has closed the connection; keep it open until the response");
         } else if (SqsEndpoint.matches(request)) {
             return sqs.apply(call);
         }

@@ -53,6 +53,7 @@ public final class ClientConnection {
 
     private volatile @Nullable SSLSession tlsSession;
     private volatile @Nullable Owner owner;
+    private volatile boolean hasInputEnded;
     private @Nullable Future<?> timer;
     private ConnectionQuota.@Nullable Lease quotaLease;
     private boolean handshakeCompleted;
@@ -90,8 +91,17 @@ public final class ClientConnection {
         return id;
     }
 
+    /**
+     * Returns false once either side has closed the connection. That includes a client that has closed only its output,
+     * because the broker cannot distinguish it from one that has gone.
+     */
     public boolean isOpen() {
-        return channel.isOpen();
+        return channel.isOpen() && !hasInputEnded;
+    }
+
+    /** Records that the client has closed its output, for a protocol that still responds then. */
+    public void onInputEnded() {
+        hasInputEnded = true;
     }
 
     /** Returns the context of a request on this connection. */

@@ -264,6 +264,37 @@ class ManagementServerTest {
         }
     }
 
+    /** Netcat closes its output at the end of its input. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void clientThatHasClosedItsOutputGetsItsResponse(boolean secure, @TempDir Path directory) throws IOException {
+        try (BrokerTls tls = new TlsFixture(directory).open()) {
+            CompletableFuture<Http1Call> call = new CompletableFuture<>();
+            CompletableFuture<Http1Response> response = new CompletableFuture<>();
+            ManagementServer.Route api = started -> {
+                call.complete(started);
+                return response;
+            };
+            var server = newServer(budget(1 << 20), api, api);
+            int port = bind(server, connections(100, 1 << 20), LONG, secure ? Optional.of(tls) : Optional.empty());
+            SocketFactory sockets = secure ? tls.peerSocketFactory() : SocketFactory.getDefault();
+            try (Socket client = sockets.createSocket(InetAddress.getLoopbackAddress(), port)) {
+                client.setSoTimeout(30_000);
+                client.getOutputStream().write(get("/metrics", "localhost").getBytes(StandardCharsets.UTF_8));
+                Await.until("the request runs", call::isDone);
+                client.shutdownOutput();
+                Await.until(
+                        "the input has ended", () -> !call.join().connection().isOpen());
+
+                response.complete(Http1Response.ok("text/plain", "done"));
+
+                assertThat(new String(client.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                        .startsWith("HTTP/1.1 200")
+                        .endsWith("done");
+            }
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void longPollSeesThatItsClientHasDisconnected(boolean secure, @TempDir Path directory) throws IOException {

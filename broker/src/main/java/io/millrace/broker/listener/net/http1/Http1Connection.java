@@ -18,6 +18,8 @@ import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.LastHttpContent;
 import java.io.IOException;
@@ -36,6 +38,9 @@ import org.slf4j.event.Level;
 /**
  * One HTTP/1.1 connection. It decodes a request only when the previous response has been sent, so responses keep their
  * order, and a client that does not read holds one of them.
+ *
+ * <p>A client may close its output after its last request, as netcat does. The connection then ends as soon as it would
+ * need more input.
  *
  * <p>What the connection holds between two events counts as receive memory. A small request that arrives in one read
  * is therefore never charged. The connection is idle until a head is complete, so the idle timeout also ends a slow
@@ -96,6 +101,7 @@ final class Http1Connection extends ChannelInboundHandlerAdapter {
         this.handler = handler;
         this.bodyTimeout = bodyTimeout;
         this.holder = client.remoteAddress().getAddress();
+        channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
         this.writer = new FrameWriter(channel, client, written -> {});
         this.account = client.receiveMemory().open(() -> holder, this::onEvicted);
         this.reads = ReadControl.install(
@@ -299,9 +305,10 @@ final class Http1Connection extends ChannelInboundHandlerAdapter {
      * section 9.6). The client therefore gets the time for a body to close first.
      */
     private void onSent() {
-        if (stopping) {
+        if (stopping || (state == Phase.CLOSING && !client.isOpen())) {
             var _ = channel.close();
         } else if (state == Phase.CLOSING) {
+            channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, false);
             client.shutdownOutput();
             startTimer(bodyTimeout, () -> {
                 var _ = channel.close();
@@ -332,6 +339,10 @@ final class Http1Connection extends ChannelInboundHandlerAdapter {
         boolean isWaiting =
                 state instanceof ReadingBody reading && reading.body().isWaiting();
         boolean needsInput = state instanceof ReadingHead || state instanceof ReadingBody;
+        if (needsInput && !client.isOpen()) {
+            var _ = channel.close();
+            return;
+        }
         reads.setWaiting(isWaiting);
         reads.setReading(!isWaiting && (needsInput || backlog.readableBytes() < READ_AHEAD_BYTES));
 
@@ -412,6 +423,8 @@ final class Http1Connection extends ChannelInboundHandlerAdapter {
     public void userEventTriggered(ChannelHandlerContext context, Object event) {
         if (event == ReadControl.Event.STILL_WAITING) {
             deadlineNanos += ReceiveMemoryPool.TICK.toNanos(); // The client is not at fault while it is not read.
+        } else if (event instanceof ChannelInputShutdownEvent) {
+            run(client::onInputEnded);
         }
     }
 

@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.common.base.Splitter;
 import io.millrace.broker.listener.net.EmbeddedClient;
 import io.millrace.common.net.ReceiveMemoryPool;
+import io.netty.channel.socket.ChannelInputShutdownEvent;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -319,6 +320,30 @@ class Http1ConnectionTest {
 
         assertThat(waiting.isOpen()).isFalse();
         assertThat(List.of(oldest, reused, probe, added)).allMatch(EmbeddedClient::isOpen);
+    }
+
+    private static EmbeddedClient halfClosed(EmbeddedClient client) {
+        client.pipeline().fireUserEventTriggered(ChannelInputShutdownEvent.INSTANCE);
+        return client;
+    }
+
+    @Test
+    void halfClosedConnectionEndsAfterTheResponsesToItsCompleteRequests() {
+        port.authentication = new CompletableFuture<>();
+        EmbeddedClient client = halfClosed(port.connect(head("GET /a") + post(2) + "{}" + post(2) + "{"));
+
+        port.authentication.complete(null);
+
+        assertThat(output(client)).containsSubsequence("HTTP/1.1 200", "/a", "HTTP/1.1 200", "/p");
+        assertThat(port.handled).containsExactly("/a ", "/p {}");
+        assertThat(client.isOpen()).isFalse();
+        assertThat(port.memory.bytes()).isZero();
+    }
+
+    @Test
+    void halfClosedConnectionWithoutACompleteRequestEndsAtOnce() {
+        assertThat(List.of(head("GET /"), "GET / HT", post(2) + "{"))
+                .noneMatch(text -> halfClosed(port.connect(text)).isOpen());
     }
 
     @Test
