@@ -39,6 +39,8 @@ class FileRoundTripTest {
             throws IOException, InterruptedException {
         List<String> lines = numberedLicense();
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
+            // Each group has several event loops then, also on a small machine.
+            cluster.addJavaOptions("-XX:ActiveProcessorCount=4");
             cluster.startAll();
             List<Process> producers = new ArrayList<>();
             for (String topic : TOPICS) {

@@ -128,8 +128,8 @@ final class PrefetchSimulation implements Timers {
         if (finished == jobs) {
             schedule(Duration.ofMillis(100), () -> request.complete(List.of()));
         } else {
-            var _ = request.thenAccept(batch -> finishAfter(
-                    vary(job).multipliedBy(batch.size()), batch, () -> startDraining(batchSize, jobs)));
+            var _ = request.thenAccept(batch ->
+                    finishAfter(vary(job).multipliedBy(batch.size()), batch, () -> startDraining(batchSize, jobs)));
         }
         return this;
     }
