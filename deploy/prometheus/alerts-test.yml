@@ -206,6 +206,8 @@ tests:
       - {series: 'millrace_queue_workers{instance="a",group="failed"}', values: 0x30}
       - {series: 'millrace_queue_dead_letter_topic{instance="b",group="busy",topic="failed"}', values: 1x30}
       - {series: 'millrace_queue_dead_letter_topic{instance="b",group="slow",topic="failed"}', values: 1x30}
+      - {series: 'millrace_queue_open_dead_letters{group="rejecting"}', values: 2x30}
+      - {series: 'millrace_queue_open_dead_letters{group="redriven"}', values: 2x9 0x20}
     alert_rule_test:
       - {alertname: MillraceQueueFallingBehind, eval_time: 4m, exp_alerts: []}
       - {alertname: MillraceQueueWithoutWorkers, eval_time: 9m, exp_alerts: []}
@@ -217,6 +219,7 @@ tests:
           - {labels: '{alertname="MillraceQueueFallingBehind",severity="warning",group="slow"}', value: 1}
           - {labels: '{alertname="MillraceQueueWithoutWorkers",severity="warning",group="abandoned"}', value: 1}
           - {labels: '{alertname="MillraceDeadLettersWaiting",severity="warning",group="failed"}', value: 1}
+          - {labels: '{alertname="MillraceDeadLettersWaiting",severity="warning",group="rejecting"}', value: 1}
 
   - interval: 1m
     input_series:

@@ -151,11 +151,12 @@ groups:
           max by (job, namespace, service, group) (millrace_queue_visible_messages) > 0
           and on (job, namespace, service, group)
           label_replace(max without (group) (millrace_queue_dead_letter_topic), "group", "$1", "topic", "(.*)")
+          or max by (job, namespace, service, group) (millrace_queue_open_dead_letters) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The dead-letter queue {{ $labels.group }} holds {{ $value }} messages."
-          description: Run 'millrace dlq list' for its source queue. Then redrive or purge the dead letters.
+          summary: "Queue {{ $labels.group }} has {{ $value }} dead letters that wait for an operator."
+          description: Run 'millrace dlq list' for the topic in which they have failed. Then redrive or purge them.
 
       - alert: MillraceRouteFailing
         expr: max by (job, namespace, service) (millrace_routes_failing) > 0

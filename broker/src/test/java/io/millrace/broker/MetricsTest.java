@@ -198,7 +198,12 @@ class MetricsTest extends SingleBrokerTestBase {
                         .putSettings("dead.letter.topic", "failed")
                         .build());
         String target = "millrace_queue_dead_letter_topic{group=\"queue\",topic=\"failed\"} 1.0";
-        Await.until("the queue is sampled", () -> broker.http("/metrics").body().contains(target));
+        var unusedDefaults = QueueServiceGrpc.newBlockingStub(broker.channel())
+                .alterShareGroup(
+                        AlterShareGroupRequest.newBuilder().setGroup("plain").build());
+        Await.untilAsserted(() -> assertThat(broker.http("/metrics").body())
+                .contains(target, "millrace_queue_open_dead_letters{group=\"plain\"} 0.0")
+                .doesNotContain("millrace_queue_open_dead_letters{group=\"queue\"}"));
 
         admin.alterTopic(AlterTopicRequest.newBuilder()
                 .setName(topic)

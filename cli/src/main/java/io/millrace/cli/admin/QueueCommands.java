@@ -95,7 +95,7 @@ public final class QueueCommands extends CommandGroup {
                         totals.map(ListAll::oldest).orElse("?"),
                         totals.<Object>map(ShareGroupTotals::deadLettered).orElse("?"),
                         count(totals, ShareGroupTotals::visible),
-                        totals.<Object>map(ShareGroupTotals::inFlight).orElse("?"),
+                        count(totals, ShareGroupTotals::inFlight),
                         count(totals, ShareGroupTotals::delayed));
                 objects.add(JsonObject.of("group", group.name())
                         .with("members", group.members())

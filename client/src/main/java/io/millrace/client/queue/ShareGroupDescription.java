@@ -93,7 +93,8 @@ public record ShareGroupDescription(
      *
      * @param partition the topic and partition
      * @param startOffset the offset before which all messages are finished
-     * @param backlog the number of offsets that are not finished
+     * @param backlog the number of offsets that are not finished. It may be too low while the partition is unavailable,
+     *     which {@link ShareGroupTotals#countsAreLowerBounds} reports.
      * @param leased the number of messages that consumers hold
      * @param delayed the number of messages that wait for a retry, or are in the delay of a FIFO queue
      * @param deadLettered the number of dead letters written so far

@@ -21,7 +21,10 @@ import java.util.stream.IntStream;
 final class ExpiredOffsets {
     private ExpiredOffsets() {}
 
-    /** Lets a described group skip its expired messages, and returns its description after that. */
+    /**
+     * Lets a described group skip its expired messages, and returns its description after that. Fails if a
+     * partition is unavailable.
+     */
     static CompletionStage<ShareReply.Described> skip(
             TopicMetadata queue,
             ShareReply.Described group,
@@ -44,28 +47,24 @@ final class ExpiredOffsets {
                                 }))
                         .toCompletableFuture())
                 .toArray(CompletableFuture<?>[]::new);
-        // An unavailable partition does not fail a description.
-        return CompletableFuture.allOf(lookups)
-                .exceptionally(unavailable -> null)
-                .thenCompose(done -> {
-                    group.getPartitionsList().stream()
-                            .filter(progress -> progress.getPartition().getTopicId() == queue.id())
-                            .map(ShareReply.PartitionProgress::getSummary)
-                            .forEach(it -> firstUnexpired.computeIfPresent(
-                                    it.getPartition(),
-                                    (partition, first) -> first > it.getStartOffset() ? first : null));
-                    if (firstUnexpired.isEmpty()) {
-                        return CompletableFuture.completedFuture(group);
-                    }
-                    ShareCommand.Builder describe = command(queue.name());
-                    describe.getDescribeBuilder()
-                            .getFirstUnexpiredBuilder()
-                            .putAllOffsets(firstUnexpired)
-                            .getTopicBuilder()
-                            .setName(queue.name())
-                            .setId(queue.id())
-                            .setPartitions(queue.partitionCount());
-                    return coordinators.send(describe, deadlineMillis).thenApply(ShareReply::getDescribed);
-                });
+        return CompletableFuture.allOf(lookups).thenCompose(done -> {
+            group.getPartitionsList().stream()
+                    .filter(progress -> progress.getPartition().getTopicId() == queue.id())
+                    .map(ShareReply.PartitionProgress::getSummary)
+                    .forEach(it -> firstUnexpired.computeIfPresent(
+                            it.getPartition(), (partition, first) -> first > it.getStartOffset() ? first : null));
+            if (firstUnexpired.isEmpty()) {
+                return CompletableFuture.completedFuture(group);
+            }
+            ShareCommand.Builder describe = command(queue.name());
+            describe.getDescribeBuilder()
+                    .getFirstUnexpiredBuilder()
+                    .putAllOffsets(firstUnexpired)
+                    .getTopicBuilder()
+                    .setName(queue.name())
+                    .setId(queue.id())
+                    .setPartitions(queue.partitionCount());
+            return coordinators.send(describe, deadlineMillis).thenApply(ShareReply::getDescribed);
+        });
     }
 }

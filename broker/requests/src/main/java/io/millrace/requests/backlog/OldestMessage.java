@@ -1,7 +1,6 @@
 package io.millrace.requests.backlog;
 
 import io.millrace.coordinator.transfer.model.ReadResult;
-import io.millrace.protocol.v1.ShareGroupDescription;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -26,11 +25,18 @@ final class OldestMessage {
      */
     record Candidate(long distance, Supplier<CompletionStage<OptionalLong>> timestamp) {}
 
+    /**
+     * The highest age that was found.
+     *
+     * @param millis empty if no message was found
+     * @param isLowerBound whether a read has failed, or there were more than {@link #READS_MAX} candidates
+     */
+    record Age(OptionalLong millis, boolean isLowerBound, boolean hasFailedRead) {}
+
     private OldestMessage() {}
 
-    /** Reads from the partitions that are furthest behind, and sets the age. A failed read makes it a lower bound. */
-    static CompletionStage<ShareGroupDescription> addAge(
-            ShareGroupDescription.Builder group, Collection<Candidate> candidates, long nowMillis) {
+    /** Reads from the partitions that are furthest behind. The stage never fails. */
+    static CompletionStage<Age> find(Collection<Candidate> candidates, long nowMillis) {
         List<CompletableFuture<OptionalLong>> reads = candidates.stream()
                 .sorted(Comparator.comparingLong(Candidate::distance).reversed())
                 .limit(READS_MAX)
@@ -38,13 +44,12 @@ final class OldestMessage {
                 .toList();
         return CompletableFuture.allOf(reads.toArray(CompletableFuture<?>[]::new))
                 .handle((done, failure) -> {
-                    reads.stream()
+                    OptionalLong millis = reads.stream()
                             .filter(read -> !read.isCompletedExceptionally())
                             .flatMapToLong(read -> read.join().stream())
-                            .min()
-                            .ifPresent(oldest -> group.setOldestAgeMillis(Math.max(0, nowMillis - oldest)));
-                    return group.setOldestAgeIsLowerBound(failure != null || reads.size() < candidates.size())
-                            .build();
+                            .map(timestampMillis -> Math.max(0, nowMillis - timestampMillis))
+                            .max();
+                    return new Age(millis, failure != null || reads.size() < candidates.size(), failure != null);
                 });
     }
 

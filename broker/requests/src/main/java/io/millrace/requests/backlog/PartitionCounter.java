@@ -97,7 +97,8 @@ final class PartitionCounter {
     /** Returns the kind of start that the coordinator will choose in a partition without a position. */
     private long futureStart(TopicMetadata topic, int partition) {
         boolean wasAddedLater = partition >= group.getCursorCountsOrDefault(topic.id(), Integer.MAX_VALUE);
-        // Kafka's default applies neither to a topic that deletes finished records, nor to the polls of a queue.
+        // Unless the group sets auto.offset.reset, it reads these topics from their start, even with Kafka's defaults.
+        // Polls read the topic with the group's name.
         boolean ignoresDefault = !group.getOverriddenList().contains("auto.offset.reset")
                 && (BacklogReader.deletesFinishedRecords(topic) || topic.name().equals(name));
         return wasAddedLater || ignoresDefault ? ShareEffect.EARLIEST : settings.startPosition();

@@ -14,8 +14,10 @@ import java.util.TreeMap;
 /**
  * The rule for which topics a share group has, in one version of the metadata. Immutable.
  *
- * <p>A topic belongs to a group from its creation if it names the group. That is derived and not stored, so it holds
- * for the queues of every release, and the owner of a topic cannot change the state of another user's group.
+ * <p>A group has the topics in which it has cursors, and those that name it in {@code retention.share.groups}. Naming a
+ * group needs {@code DESCRIBE} on it, so a stranger cannot add to its counts. A group without any of these topics has
+ * the one of its own name. The last two kinds are derived and not stored, so they also apply to the queues of earlier
+ * releases.
  */
 final class TopicsOfGroups {
     final ClusterMetadata metadata;

@@ -8,6 +8,8 @@ import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.requests.backlog.Backlog;
 import java.util.List;
+import java.util.OptionalLong;
+import java.util.function.LongBinaryOperator;
 
 /**
  * The figures of one share group at one time. Its size does not depend on the group's partitions or workers.
@@ -19,26 +21,46 @@ record QueueFigures(Levels levels, String deadLetterTopic, long arrived, long de
     static final List<Outcome> OUTCOMES =
             List.of(Outcome.DELIVERED, Outcome.ACKNOWLEDGED, Outcome.RETRIED, Outcome.LOST);
 
-    /** The figures that can rise and fall, of one group or of several. */
+    /**
+     * The figures that can rise and fall, of one group or of several.
+     *
+     * @param oldestAgeMillis empty if it is unknown
+     * @param openDeadLetters those in {@code TOPIC.dlq}; empty if their number is unknown
+     */
     record Levels(
-            long visible, long inFlight, long delayed, long blocked, long oldestAgeMillis, long workers, long paused) {
+            long visible,
+            long inFlight,
+            long delayed,
+            long blocked,
+            OptionalLong oldestAgeMillis,
+            OptionalLong openDeadLetters,
+            long workers,
+            long paused) {
         Levels plus(Levels other) {
             return new Levels(
                     visible + other.visible,
                     inFlight + other.inFlight,
                     delayed + other.delayed,
                     blocked + other.blocked,
-                    Math.max(oldestAgeMillis, other.oldestAgeMillis),
+                    combine(oldestAgeMillis, other.oldestAgeMillis, Math::max),
+                    combine(openDeadLetters, other.openDeadLetters, Long::sum),
                     workers + other.workers,
                     paused + other.paused);
         }
 
+        private static OptionalLong combine(OptionalLong a, OptionalLong b, LongBinaryOperator operator) {
+            return a.isPresent() && b.isPresent()
+                    ? OptionalLong.of(operator.applyAsLong(a.getAsLong(), b.getAsLong()))
+                    : OptionalLong.empty();
+        }
+
+        /** Dead letters that are still being counted need further samples, so their group is not idle. */
         boolean isIdle() {
-            return visible + inFlight + delayed + workers == 0;
+            return visible + inFlight + delayed + workers == 0 && openDeadLetters.equals(OptionalLong.of(0));
         }
     }
 
-    static QueueFigures of(ShareReply.Described group, Backlog backlog) {
+    static QueueFigures of(ShareReply.Described group, Backlog backlog, OptionalLong openDeadLetters) {
         ShareGroupDescription description = backlog.description();
         MessageCounts counts = description.getCounts();
         return new QueueFigures(
@@ -47,7 +69,10 @@ record QueueFigures(Levels levels, String deadLetterTopic, long arrived, long de
                         counts.getInFlight(),
                         counts.getDelayed(),
                         counts.getBlocked(),
-                        description.getOldestAgeMillis(),
+                        backlog.isAgeUnknown()
+                                ? OptionalLong.empty()
+                                : OptionalLong.of(description.getOldestAgeMillis()),
+                        openDeadLetters,
                         (long) group.getMembersCount() + group.getPollersCount(),
                         group.getPaused() ? 1 : 0),
                 group.getSettingsOrDefault(ShareSettings.NAMED_TOPIC, ""),

@@ -10,10 +10,24 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.function.ToDoubleFunction;
 
 /** The series of each share group, which stay registered and read their latest sample. Not thread-safe. */
 final class QueueMeters {
+    /** What decides which series a group has. A figure that is unknown has none. */
+    private record Shape(String deadLetterTopic, boolean hasAge, boolean hasOpenDeadLetters) {
+        static Shape of(QueueFigures sample) {
+            OptionalLong open = sample.levels().openDeadLetters();
+            // A 0 would hide that the letters of this group wait in another topic.
+            boolean lettersAreElsewhere = !sample.deadLetterTopic().isEmpty() && open.equals(OptionalLong.of(0));
+            return new Shape(
+                    sample.deadLetterTopic(),
+                    sample.levels().oldestAgeMillis().isPresent(),
+                    open.isPresent() && !lettersAreElsewhere);
+        }
+    }
+
     private final MeterRegistry registry;
     private final Map<String, Series> byGroup = new HashMap<>();
 
@@ -28,7 +42,7 @@ final class QueueMeters {
         byGroup.entrySet().removeIf(group -> {
             QueueFigures sample = samples.get(group.getKey());
             Series series = group.getValue();
-            boolean isOutdated = sample == null || !sample.deadLetterTopic().equals(series.sample.deadLetterTopic());
+            boolean isOutdated = sample == null || !Shape.of(sample).equals(Shape.of(series.sample));
             if (isOutdated) {
                 series.meters.forEach(registry::remove);
             }
@@ -48,7 +62,7 @@ final class QueueMeters {
         Series(String name, QueueFigures first) {
             this.group = Tags.of("group", name);
             this.sample = first;
-            registerLevels();
+            registerLevels(Shape.of(first));
             // The sum over a changing set of groups would not be a counter.
             if (!name.equals(TopicMeters.OTHER)) {
                 registerCounters();
@@ -61,7 +75,7 @@ final class QueueMeters {
             }
         }
 
-        private void registerLevels() {
+        private void registerLevels(Shape shape) {
             gauge(
                     "millrace.queue.visible.messages",
                     "Messages of a share group that wait for a worker.",
@@ -78,10 +92,19 @@ final class QueueMeters {
                     "millrace.queue.blocked.messages",
                     "Visible messages that are known to wait for an earlier message with the same key.",
                     QueueFigures.Levels::blocked);
-            gauge(
-                    "millrace.queue.oldest.age.seconds",
-                    "Age of the oldest unfinished message of a share group, or 0.",
-                    levels -> levels.oldestAgeMillis() / 1000.0);
+            if (shape.hasAge()) {
+                gauge(
+                        "millrace.queue.oldest.age.seconds",
+                        "Age of the oldest unfinished message of a share group in the 16 partitions that are furthest"
+                                + " behind, or 0.",
+                        levels -> levels.oldestAgeMillis().orElseThrow() / 1000.0);
+            }
+            if (shape.hasOpenDeadLetters()) {
+                gauge(
+                        "millrace.queue.open.dead.letters",
+                        "Dead letters of a share group in TOPIC.dlq that were neither redriven nor purged.",
+                        levels -> levels.openDeadLetters().orElseThrow());
+            }
             gauge(
                     "millrace.queue.workers",
                     "Workers of a share group, including those that poll.",

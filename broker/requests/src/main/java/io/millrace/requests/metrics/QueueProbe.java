@@ -1,12 +1,14 @@
 package io.millrace.requests.metrics;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.share.ShareCoordinator;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.node.capacity.Owner;
 import io.millrace.requests.backlog.BacklogReader;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeSet;
@@ -48,16 +50,19 @@ public record QueueProbe(
         long deadlineMillis = nowMillis.getAsLong() + TIMEOUT_MILLIS;
         return CompletableFuture.completedFuture(name)
                 .thenComposeAsync(group -> coordinators.describe(group, deadlineMillis), executor)
-                .thenCompose(group -> backlogs.withoutExpired(name, group, Owner.NONE, coordinators, deadlineMillis))
+                .thenCompose(group -> backlogs.finishExpired(name, group, Owner.NONE, coordinators, deadlineMillis))
                 .thenComposeAsync(group -> sample(name, group), executor);
     }
 
     /** A count that is too low could scale the workers down, so it is not reported. */
     private CompletionStage<Optional<QueueFigures>> sample(String name, ShareReply.Described group) {
         var details = EnumSet.allOf(BacklogReader.Detail.class);
-        return backlogs.read(name, group, backlogs.topicsOf(name, group), details, Owner.NONE)
-                .thenApply(backlog -> backlog.description().getCountsAreLowerBounds()
-                        ? Optional.empty()
-                        : Optional.of(QueueFigures.of(group, backlog)));
+        List<TopicMetadata> topics = backlogs.topicsOf(name, group);
+        return backlogs.read(name, group, topics, details, Owner.NONE)
+                .thenCombine(
+                        backlogs.countOpenDeadLetters(name, group, topics, Owner.NONE),
+                        (backlog, deadLetters) -> backlog.description().getCountsAreLowerBounds()
+                                ? Optional.empty()
+                                : Optional.of(QueueFigures.of(group, backlog, deadLetters)));
     }
 }

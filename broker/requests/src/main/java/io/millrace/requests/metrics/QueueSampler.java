@@ -15,6 +15,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -34,6 +36,9 @@ final class QueueSampler {
 
     private static final long PAUSE_MILLIS_MAX = 5_000;
 
+    /** A named group has no series while its sample is older. It is longer than any usual interval between scrapes. */
+    private static final long SAMPLE_AGE_MILLIS_MAX = 180_000;
+
     /** The groups and their samples. */
     interface Source {
         NavigableSet<String> groups();
@@ -42,13 +47,21 @@ final class QueueSampler {
         CompletionStage<Optional<QueueFigures>> sample(String group);
     }
 
-    /** @param others the sum over the groups that are not named; empty if there is none */
+    /**
+     * The figures for one scrape.
+     *
+     * @param named omits the groups without a recent and complete sample
+     * @param others the sum over the groups that are not named; empty if there is none, or one could not be measured
+     */
     record Report(Map<String, QueueFigures> named, Optional<QueueFigures.Levels> others) {}
+
+    /** @param figures empty if the group could not be measured */
+    private record Sample(Optional<QueueFigures> figures, long atMillis) {}
 
     private final Source source;
     private final int namedMax;
     private final LongSupplier clockMillis;
-    private final Map<String, QueueFigures> samples = new ConcurrentHashMap<>();
+    private final Map<String, Sample> samples = new ConcurrentHashMap<>();
 
     // Guarded by this.
     private Set<String> named = Set.of();
@@ -105,31 +118,46 @@ final class QueueSampler {
         return source.sample(group)
                 .exceptionally(unavailable -> Optional.empty())
                 .thenCompose(sample -> {
-                    sample.ifPresentOrElse(found -> samples.put(group, found), () -> samples.remove(group));
+                    samples.put(group, new Sample(sample, clockMillis.getAsLong()));
                     return sampleAll(pending);
                 });
     }
 
     /**
      * Returns the latest samples of the groups that this broker coordinates now. A named group stays named, except that
-     * an idle one gives way to a group with messages or workers.
+     * an idle one gives way to a group with messages or workers. One that cannot be measured keeps its place.
      */
     synchronized Report report() {
         samples.keySet().retainAll(source.groups());
-        Map<String, QueueFigures> others = new HashMap<>(samples);
-        Map<String, QueueFigures> chosen = new HashMap<>();
+        Map<String, Sample> latest = new HashMap<>(samples);
         Set<String> before = named;
-        others.entrySet().stream()
+        Predicate<Map.Entry<String, Sample>> isIdle = group -> group.getValue()
+                .figures()
+                .map(figures -> figures.levels().isIdle())
+                .orElse(!before.contains(group.getKey()));
+        named = latest.entrySet().stream()
                 .filter(group -> !group.getKey().equals(TopicMeters.OTHER))
-                .sorted(Comparator.comparing((Map.Entry<String, QueueFigures> group) ->
-                                group.getValue().levels().isIdle())
+                .sorted(Comparator.<Map.Entry<String, Sample>, Boolean>comparing(isIdle::test)
                         .thenComparing(group -> !before.contains(group.getKey()))
                         .thenComparing(Map.Entry::getKey))
                 .limit(namedMax)
-                .forEach(group -> chosen.put(group.getKey(), group.getValue()));
-        named = chosen.keySet();
-        others.keySet().removeAll(named);
+                .map(Map.Entry::getKey)
+                .collect(Collectors.toSet());
+
+        long nowMillis = clockMillis.getAsLong();
+        Map<String, QueueFigures> reported = new HashMap<>();
+        List<Optional<QueueFigures>> others = new ArrayList<>();
+        latest.forEach((group, sample) -> {
+            if (!named.contains(group)) {
+                others.add(sample.figures());
+            } else if (nowMillis - sample.atMillis() <= SAMPLE_AGE_MILLIS_MAX) {
+                sample.figures().ifPresent(figures -> reported.put(group, figures));
+            }
+        });
         return new Report(
-                chosen, others.values().stream().map(QueueFigures::levels).reduce(QueueFigures.Levels::plus));
+                reported,
+                others.contains(Optional.<QueueFigures>empty())
+                        ? Optional.empty()
+                        : others.stream().map(it -> it.orElseThrow().levels()).reduce(QueueFigures.Levels::plus));
     }
 }

@@ -88,9 +88,9 @@ public final class ShareAdminApi {
 
     /**
      * Returns a group's settings, workers and backlog, without the topics that the caller may not describe. Requires
-     * {@code DESCRIBE} on the group. Fails with {@code UNKNOWN_GROUP}. An unavailable partition causes no error, but
-     * its backlog may be too low. The backlog by level needs {@code DESCRIBE} on all topics of the group, and the
-     * largest keys need {@code READ} on them.
+     * {@code DESCRIBE} on the group. Fails with {@code UNKNOWN_GROUP}. An unavailable partition or scheduler causes no
+     * error, but sets {@code counts_are_lower_bounds}. The backlog by level needs {@code DESCRIBE} on all topics of the
+     * group, and the largest keys need {@code READ} on them.
      */
     public CompletionStage<ShareGroupDescription> describeShareGroup(
             DescribeShareGroupRequest request, RequestContext caller) {
@@ -99,9 +99,8 @@ public final class ShareAdminApi {
         Set<Detail> details = request.getIncludeOldestAge() ? EnumSet.allOf(Detail.class) : Set.of(Detail.SCHEDULED);
         return backend.coordinators(caller)
                 .describe(name, backend.deadline(caller))
-                .thenCompose(group -> withoutExpired(name, group, caller))
                 .thenComposeAsync(
-                        group -> describe(name, group, visibleTopics(name, group, caller), details, caller),
+                        group -> describeUnexpired(name, group, visibleTopics(name, group, caller), details, caller),
                         Tenant.current().on(backend.executor()));
     }
 
@@ -130,27 +129,45 @@ public final class ShareAdminApi {
         CompletionStage<ShareReply.Described> found = access.allows(caller, Operation.DESCRIBE, Resource.group(name))
                 ? backend.coordinators(caller).describeOr(absent, name, backend.deadline(caller))
                 : CompletableFuture.completedFuture(absent);
-        return found.thenCompose(group -> withoutExpired(name, group, caller))
+        return found.thenComposeAsync(
+                group -> describeUnexpired(name, group, topic, details, caller),
+                Tenant.current().on(backend.executor()));
+    }
+
+    /** If the expired messages cannot be found, the counts include them, and are marked as unreliable. */
+    private CompletionStage<ShareGroupDescription> describeUnexpired(
+            String name,
+            ShareReply.Described group,
+            List<TopicMetadata> topics,
+            Set<Detail> details,
+            RequestContext caller) {
+        return finishExpired(name, group, caller)
+                .handle((unexpired, unavailable) -> Optional.ofNullable(unexpired))
                 .thenComposeAsync(
-                        group -> describe(name, group, topic, details, caller),
+                        unexpired -> describe(name, unexpired.orElse(group), topics, details, caller)
+                                .thenApply(description -> unexpired.isPresent()
+                                        ? description
+                                        : description.toBuilder()
+                                                .setCountsAreLowerBounds(true)
+                                                .build()),
                         Tenant.current().on(backend.executor()));
     }
 
     /**
      * Finishes the expired messages of an SQS queue, so that a longer retention period does not bring them back.
-     * Requires {@code ALTER_CONFIGS} on the queue's topic.
+     * Requires {@code ALTER_CONFIGS} on the queue's topic. Fails if one of its partitions is unavailable.
      */
     public CompletionStage<Void> finishExpired(String queue, RequestContext caller) {
         access.require(caller, Operation.ALTER_CONFIGS, Resource.topic(queue));
         return backend.coordinators(caller)
                 .describeOr(ShareReply.Described.getDefaultInstance(), queue, backend.deadline(caller))
-                .thenCompose(group -> withoutExpired(queue, group, caller))
+                .thenCompose(group -> finishExpired(queue, group, caller))
                 .thenAccept(group -> {});
     }
 
-    private CompletionStage<ShareReply.Described> withoutExpired(
+    private CompletionStage<ShareReply.Described> finishExpired(
             String name, ShareReply.Described group, RequestContext caller) {
-        return backlogs.withoutExpired(
+        return backlogs.finishExpired(
                 name, group, access.owner(caller), backend.coordinators(caller), backend.deadline(caller));
     }
 

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.coordinator.transfer.model.ReadResult;
-import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.requests.backlog.OldestMessage.Candidate;
 import java.util.List;
 import java.util.NoSuchElementException;
@@ -25,11 +24,9 @@ class OldestMessageTest {
     }
 
     private static String ageOf(List<Candidate> candidates) {
-        var group = OldestMessage.addAge(ShareGroupDescription.newBuilder(), candidates, NOW)
-                .toCompletableFuture()
-                .join();
-        return (group.getOldestAgeIsLowerBound() ? ">=" : "")
-                + (group.hasOldestAgeMillis() ? group.getOldestAgeMillis() : "none");
+        var age = OldestMessage.find(candidates, NOW).toCompletableFuture().join();
+        return (age.isLowerBound() ? ">=" : "")
+                + (age.millis().isPresent() ? age.millis().getAsLong() : "none");
     }
 
     @Test

@@ -10,6 +10,7 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -27,6 +28,7 @@ class QueueSamplerTest implements QueueSampler.Source {
     private long now;
     private final QueueSampler sampler = new QueueSampler(this, NAMED_MAX, () -> now);
     private CompletableFuture<Boolean> reply = CompletableFuture.completedFuture(true);
+    private OptionalLong ageMillis = OptionalLong.of(0);
     private int samples;
 
     @Override
@@ -38,7 +40,7 @@ class QueueSamplerTest implements QueueSampler.Source {
     public CompletionStage<Optional<QueueFigures>> sample(String group) {
         samples++;
         long count = Objects.requireNonNull(visible.get(group));
-        var levels = new QueueFigures.Levels(count, 0, 0, 0, 0, 0, 0);
+        var levels = new QueueFigures.Levels(count, 0, 0, 0, ageMillis, OptionalLong.of(0), 0, 0);
         var figures = new QueueFigures(levels, "", 0, 0, Collections.nCopies(QueueFigures.OUTCOMES.size(), 0L));
         return count == UNAVAILABLE
                 ? CompletableFuture.failedFuture(new IllegalStateException())
@@ -90,6 +92,48 @@ class QueueSamplerTest implements QueueSampler.Source {
         visible.put("a", UNAVAILABLE);
 
         assertThat(scrape()).isEqualTo(Map.of("b", 2L));
+    }
+
+    @Test
+    void unknownAgeHasNoSeries() {
+        visible.put("a", 1L);
+        scrape();
+        assertThat(registry.find("millrace.queue.oldest.age.seconds").gauges()).hasSize(1);
+
+        ageMillis = OptionalLong.empty();
+        assertThat(scrape()).containsOnlyKeys("a");
+        assertThat(registry.find("millrace.queue.oldest.age.seconds").gauges()).isEmpty();
+    }
+
+    @Test
+    void groupGetsItsSeriesBackAfterAnOutage() {
+        visible.putAll(Map.of("b", 1L, "c", 2L));
+        scrape();
+        visible.putAll(Map.of("a", 4L, "b", UNAVAILABLE));
+        scrape();
+        visible.put("b", 1L);
+
+        assertThat(scrape()).isEqualTo(Map.of("b", 1L, "c", 2L, "_other", 4L));
+    }
+
+    @Test
+    void sumOfTheOthersIsOmittedWhileOneOfThemCannotBeMeasured() {
+        visible.putAll(Map.of("a", 1L, "b", 2L, "c", 3L, "d", UNAVAILABLE));
+
+        assertThat(scrape()).isEqualTo(Map.of("a", 1L, "b", 2L));
+    }
+
+    @Test
+    void oldSampleIsNotReportedDuringASlowRound() {
+        visible.put("a", 0L);
+        scrape();
+        visible.put("a", 9L);
+        reply = new CompletableFuture<>();
+        now = 3_600_000;
+        assertThat(scrape()).isEmpty();
+
+        reply.complete(true);
+        assertThat(scrape()).isEqualTo(Map.of("a", 9L));
     }
 
     @Test

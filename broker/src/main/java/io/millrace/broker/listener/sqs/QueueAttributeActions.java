@@ -32,6 +32,9 @@ final class QueueAttributeActions {
             QueueAttributes.VISIBLE,
             QueueAttributes.NOT_VISIBLE);
 
+    private static final Set<String> COUNTS =
+            Set.of(QueueAttributes.VISIBLE, QueueAttributes.NOT_VISIBLE, QueueAttributes.DELAYED);
+
     record GetQueueAttributesRequest(@Nullable String queueUrl, List<String> attributeNames) {}
 
     record GetQueueAttributesResponse(
@@ -84,15 +87,29 @@ final class QueueAttributeActions {
     }
 
     private CompletionStage<ShareGroupDescription> describe(SqsQueue queue, Set<String> names, SqsCall call) {
-        boolean countsDelayed = names.contains(QueueAttributes.DELAYED);
-        if (!Collections.disjoint(names, FROM_GROUP)) {
-            apis.access().require(call.caller(), Operation.DESCRIBE, Resource.group(queue.name()));
-        } else if (!countsDelayed) {
-            return CompletableFuture.completedFuture(ShareGroupDescription.getDefaultInstance());
+        boolean needsGroup = !Collections.disjoint(names, FROM_GROUP);
+        if (Collections.disjoint(names, COUNTS)) {
+            return needsGroup
+                    ? groups.describe(queue.name(), call)
+                    : CompletableFuture.completedFuture(ShareGroupDescription.getDefaultInstance());
         }
+        if (needsGroup) {
+            apis.access().require(call.caller(), Operation.DESCRIBE, Resource.group(queue.name()));
+        }
+        Set<Detail> details = names.contains(QueueAttributes.DELAYED) ? Set.of(Detail.SCHEDULED) : Set.of();
         return apis.queues()
                 .admin()
-                .describeQueue(queue.name(), countsDelayed ? Set.of(Detail.SCHEDULED) : Set.of(), call.caller());
+                .describeQueue(queue.name(), details, call.caller())
+                .thenApply(QueueAttributeActions::requireCompleteCounts);
+    }
+
+    /** SQS cannot mark a count as too low, and an autoscaler would stop the workers. SDKs retry this error. */
+    static ShareGroupDescription requireCompleteCounts(ShareGroupDescription group) {
+        if (group.getCountsAreLowerBounds()) {
+            throw SqsError.SERVICE_UNAVAILABLE.exception("Cannot count the messages of the queue '" + group.getGroup()
+                    + "', because one of its partitions or the scheduler is unavailable. Retry later.");
+        }
+        return group;
     }
 
     private GetQueueAttributesResponse read(Set<String> names, SqsQueue queue, ShareGroupDescription group) {

@@ -1,6 +1,7 @@
 package io.millrace.broker.listener.sqs;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.protocol.v1.AlterShareGroupRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
@@ -9,6 +10,7 @@ import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.MessageCounts;
 import io.millrace.protocol.v1.PurgeShareGroupRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.RedriveDeadLettersRequest;
 import io.millrace.protocol.v1.ShareGroupDescription;
 import io.millrace.protocol.v1.ShareGroupMember;
 import io.millrace.protocol.v1.ShareGroupTopic;
@@ -111,6 +113,35 @@ class QueueModelTest extends SqsTestBase {
                 .isTrue();
         sqs.deleteQueue(request -> request.queueUrl(url));
         assertThat(broker.http("/metrics").body()).doesNotContain("group=\"photos\"");
+    }
+
+    @Test
+    void deadLettersAreOpenUntilTheyAreRedriven() throws Exception {
+        String topic = newTopic(1);
+        var _ = groups().alterShareGroup(creation(topic)
+                .putSettings("max.retries", "0")
+                .putSettings("auto.offset.reset", "earliest")
+                .build());
+        messages.produce(records(topic, 0, value("a")));
+        String url = urlOf(topic);
+        sqs.receiveMessage(request -> request.queueUrl(url).waitTimeSeconds(20).visibilityTimeout(1));
+        assertSeries(series("open_dead_letters", topic, 1), series("visible_messages", topic, 0));
+
+        var _ = groups().redriveDeadLetters(RedriveDeadLettersRequest.newBuilder()
+                .setGroup(topic)
+                .setTopic(topic)
+                .build());
+        assertSeries(series("open_dead_letters", topic, 0), series("visible_messages", topic, 1));
+    }
+
+    @Test
+    void incompleteCountsAreAnErrorThatSdksRetry() {
+        var group = ShareGroupDescription.newBuilder().setCountsAreLowerBounds(true);
+
+        assertThatThrownBy(() -> QueueAttributeActions.requireCompleteCounts(group.build()))
+                .isInstanceOfSatisfying(
+                        SqsException.class,
+                        thrown -> assertThat(thrown.error()).isEqualTo(SqsError.SERVICE_UNAVAILABLE));
     }
 
     @Test

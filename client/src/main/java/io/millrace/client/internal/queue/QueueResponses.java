@@ -112,7 +112,8 @@ final class QueueResponses {
                                 topic.getCounts().getBlocked(),
                                 topic.getDeletesFinishedRecords()))
                         .toList(),
-                group.getCountsAreLowerBounds());
+                // During a rolling upgrade, a broker may report no counts.
+                group.getCountsAreLowerBounds() || !group.hasCounts());
     }
 
     static Map<String, String> sorted(Map<String, String> settings) {

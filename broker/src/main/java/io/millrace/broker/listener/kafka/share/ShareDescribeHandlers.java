@@ -125,7 +125,10 @@ final class ShareDescribeHandlers {
                 .thenApply(new DescribeShareGroupOffsetsResponseData()::setGroups);
     }
 
-    /** Returns -1 for a named partition in which the group has no offset. */
+    /**
+     * Returns the offset -1 for a named partition in which the group has no offset. While one of the group's partitions
+     * is unavailable, all lags are -1, which means unknown.
+     */
     private DescribeShareGroupOffsetsResponseGroup offsetsOf(
             ShareGroupDescription group, DescribeShareGroupOffsetsRequestGroup wanted, RequestContext caller) {
         Set<NamedPartition> named = new HashSet<>();
@@ -145,7 +148,7 @@ final class ShareDescribeHandlers {
                                         .leader(one.getTopic(), one.getPartition())
                                         .map(MetadataApi.CurrentLeader::epoch)
                                         .orElse(-1))
-                                .setLag(one.getBacklog()));
+                                .setLag(group.getCountsAreLowerBounds() ? -1 : one.getBacklog()));
             }
         }
         Predicate<String> visible = apis.access().visibleTopics(caller);
