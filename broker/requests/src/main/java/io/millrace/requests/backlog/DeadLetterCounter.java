@@ -73,8 +73,7 @@ final class DeadLetterCounter {
         long found = read.records().stream()
                 .filter(record -> record.offset() < end)
                 .flatMap(record -> DeadLetterHeaders.parse(record).stream())
-                .filter(headers -> headers.group().equals(letters.group())
-                        && headers.topic().equals(letters.topic()))
+                .filter(headers -> headers.isFrom(letters.group(), letters.topic()))
                 .count();
         return new Tally(tally.from(), Math.min(read.nextOffset(), end), tally.count() + found);
     }
