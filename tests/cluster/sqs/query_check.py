@@ -99,6 +99,34 @@ def check_batches(url):
     assert "Messages" not in sqs.receive_message(QueueUrl=url)
 
 
+def check_fifo_queue():
+    url = sqs.create_queue(QueueName=NAME + ".fifo", Attributes={"FifoQueue": "true"})["QueueUrl"]
+    sent = sqs.send_message(QueueUrl=url, MessageBody="job", MessageGroupId="a", MessageDeduplicationId="1")
+    attempt = {"QueueUrl": url, "WaitTimeSeconds": 20, "ReceiveRequestAttemptId": "x", "AttributeNames": ["All"]}
+    for _ in range(2):
+        [message] = sqs.receive_message(**attempt)["Messages"]
+        equal(message["Attributes"]["SequenceNumber"], sent["SequenceNumber"])
+    sqs.delete_queue(QueueUrl=url)
+
+
+def check_move_task(failed_url):
+    """The task would take 100 seconds, so it is still running when it is cancelled."""
+    url = sqs.create_queue(QueueName=NAME + "-moved")["QueueUrl"]
+    for _ in range(10):
+        sqs.send_message_batch(QueueUrl=failed_url, Entries=[{"Id": str(i), "MessageBody": "job"} for i in range(10)])
+    move = {
+        "SourceArn": attribute(failed_url, "QueueArn"),
+        "DestinationArn": attribute(url, "QueueArn"),
+        "MaxNumberOfMessagesPerSecond": 1,
+    }
+    handle = sqs.start_message_move_task(**move)["TaskHandle"]
+    equal(receive(url, 1)[0]["Body"], "job")
+    [task] = sqs.list_message_move_tasks(SourceArn=move["SourceArn"], MaxResults=10)["Results"]
+    equal(task, {**task, **move, "TaskHandle": handle, "Status": "RUNNING"})
+    assert sqs.cancel_message_move_task(TaskHandle=handle)["ApproximateNumberOfMessagesMoved"] < 100
+    sqs.delete_queue(QueueUrl=url)
+
+
 def check_error(url):
     try:
         sqs.send_message_batch(QueueUrl=url, Entries=[])
@@ -113,8 +141,10 @@ failed = sqs.create_queue(QueueName=NAME + "-failed")["QueueUrl"]
 check_administration(queue, failed)
 check_single_message(queue)
 check_batches(queue)
+check_fifo_queue()
+check_move_task(failed)
 check_error(queue)
 sqs.set_queue_attributes(QueueUrl=queue, Attributes={"RedrivePolicy": ""})
 sqs.purge_queue(QueueUrl=queue)
 sqs.delete_queue(QueueUrl=failed)
-print("ok: botocore 1.29 runs each of its actions for queues and messages in the query protocol")
+print("ok: botocore 1.29 runs every supported action in the query protocol")
