@@ -264,6 +264,7 @@ final class ShareGroup {
     }
 
     private void removeMember(String memberId) {
+        deadLetters.onMemberLeaving(memberId);
         Session session = members.remove(memberId);
         if (session != null) {
             state.memory.add(GroupMemory.Part.MEMBERS, -session.bytes(memberId));

@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The writes of one group to its dead-letter topics, one at a time per topic. The messages and the number of a write
@@ -59,12 +60,30 @@ public final class DeadLetterPlanner {
     /** The latest failure of each unfinished write. Only a write in this map can be overtaken. */
     private final Map<Long, ShareResult.FailureScope> failuresByNumber = new HashMap<>();
 
+    /** The descriptions of the members that have left while their dead letters were unwritten, by member id. */
+    private final Map<String, String> formerMembers = new HashMap<>();
+
     /** @param consumers describes the last consumer of a failed message */
     public DeadLetterPlanner(ShareGroupState state, ShareContext context, Function<StoredDelivery, String> consumers) {
         this.consumers = consumers;
         this.state = state;
         this.context = context;
         this.defaults = new SafeDefaults(state, context);
+    }
+
+    /** Call it while a member can still be described, because a write may start or be repeated after it has left. */
+    public void onMemberLeaving(String memberId) {
+        unwritten()
+                .filter(delivery -> delivery.getMemberId().equals(memberId))
+                .findFirst()
+                .ifPresent(delivery -> formerMembers.put(memberId, consumers.apply(delivery)));
+    }
+
+    private Stream<StoredDelivery> unwritten() {
+        return Stream.concat(
+                        state.index().failedBySource.values().stream(), state.index().writingByNumber.values().stream())
+                .flatMap(Set::stream)
+                .map(MessageRange::delivery);
     }
 
     public void startWrites() {
@@ -151,8 +170,10 @@ public final class DeadLetterPlanner {
     }
 
     private ShareEffect.FailedMessage describe(MessageRange message) {
-        var deliveries = new ShareEffect.Deliveries(
-                message.attempts(), ClientText.escape(consumers.apply(message.delivery()), CONSUMER_LENGTH_MAX));
+        String consumer =
+                formerMembers.getOrDefault(message.delivery().getMemberId(), consumers.apply(message.delivery()));
+        var deliveries =
+                new ShareEffect.Deliveries(message.attempts(), ClientText.escape(consumer, CONSUMER_LENGTH_MAX));
         return new ShareEffect.FailedMessage(
                 message.location(),
                 Math.max(0, message.attempts() - 1),
@@ -199,6 +220,11 @@ public final class DeadLetterPlanner {
             writing.forEach(message -> (result.lost().contains(message.location()) ? lost : written).add(message));
             state.finish(lost, ShareEffect.Outcome.LOST);
             state.finish(written, ShareEffect.Outcome.DEAD_LETTERED);
+        }
+        if (!formerMembers.isEmpty()) {
+            formerMembers
+                    .keySet()
+                    .retainAll(unwritten().map(StoredDelivery::getMemberId).collect(Collectors.toSet()));
         }
     }
 
