@@ -1,31 +1,22 @@
 // Tests the web console in headless Chromium against a running secure quickstart with three brokers. Run it with
 // .ci/console. The tests run in order and build on each other. The last one kills broker 1.
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { after, afterEach, before, test } from 'node:test';
-import { chromium } from 'playwright-core';
+import { test } from 'node:test';
+import {
+  address, attempt, base64, click, column, dialog, fill, follow, gone, grpc, grpcurl, logIn, logInAsAdmin, newPage, on,
+  open, page, perform, read, region, repeatUntil, row, RUN, see,
+} from './browser.js';
+import './queues.test.js'; // these run first, in the same browser
 
-const DIR = process.env.QUICKSTART_DIR;
-const read = file => readFileSync(`${DIR}/${file}`, 'utf8').trim();
-const address = (broker, section) =>
-  `localhost:${read(`broker-${broker}/broker.conf`).match(new RegExp(`${section} {.* port = (\\d+)`))[1]}`;
-
-const RUN = Date.now().toString(36);
 const TOPIC = `console-${RUN}`;
 const BROWSED = `browsed-${RUN}`;
 const USER = `reader-${RUN}`;
 const PAYLOAD = '<script>alert(1)</script><img src=x onerror=alert(1)>';
 const GROUP = `<script>alert('${RUN}')</script>`;
 const QUEUE = `${GROUP}?#%`;
-const base64 = text => Buffer.from(text).toString('base64');
 
-const grpcurl = method => [
-  '-cacert', `${DIR}/security/ca.pem`, '-cert', `${DIR}/security/client-admin/cert.pem`,
-  '-key', `${DIR}/security/client-admin/key.pem`, '-d', '@', address(2, 'client'), `millrace.v1.${method}`,
-];
-const grpc = (method, request) =>
-  JSON.parse(execFileSync('grpcurl', grpcurl(method), { input: JSON.stringify(request) }));
 const produce = (partition, values, transaction) => grpc('MessageService/Produce', {
   topic: TOPIC, partition, transaction, records: { records: values.map(value => ({ value: base64(value) })) },
 });
@@ -42,55 +33,11 @@ const varint = value => value < 128n ? [Number(value)] : [Number(value & 127n) |
 const avroLong = positive => varint(2n * positive);
 const framed = (id, ...payload) => [0, 0, 0, id >> 8, id & 255, ...payload];
 
-let browser, page;
-const violations = [];
-
-async function newPage() {
-  const created = await browser.newPage({ ignoreHTTPSErrors: true });
-  created.setDefaultTimeout(Number(process.env.WAIT_SECONDS ?? 90) * 1000);
-  created.on('dialog', dialog => violations.push('a payload ran') && dialog.dismiss());
-  created.on('pageerror', error => violations.push(error.stack));
-  // This includes everything that the content security policy blocks.
-  created.on('console', message => {
-    const isHttpError = message.text().startsWith('Failed to load resource');
-    if (message.type() === 'error' && !isHttpError) violations.push(message.text());
-  });
-  return created;
-}
-
-const open = (path, broker = 2) => page.goto(`https://${address(broker, 'http')}/#/${path}`);
-const see = (text, within = page) => within.getByText(text).filter({ visible: true }).first().waitFor();
-const click = (name, within = page) => within.getByRole('button', { name, exact: true }).click();
-const follow = name => page.getByRole('link', { name, exact: true }).first().click();
-const row = text => page.getByRole('row').filter({ hasText: text });
-const region = name => page.getByRole('region', { name, exact: true });
-const dialog = () => page.getByRole('dialog');
-const gone = locator => locator.first().waitFor({ state: 'detached' });
-const column = index => page.locator(`tbody td:nth-child(${index})`).allTextContents();
-
 const history = of => of.evaluate(() => import('./console/api.js').then(api => api.get('history')))
   .then(response => response.samples);
 
-async function fill(fields, within = page) {
-  for (const [label, value] of Object.entries(fields)) {
-    const control = within.getByLabel(label, { exact: true });
-    const isSelect = await control.evaluate(node => node.tagName) === 'SELECT';
-    await (isSelect ? control.selectOption(value) : control.fill(value));
-  }
-}
-
-/** Opens the dialog of an action, fills it in and confirms it. */
-async function attempt(label, fields = {}, within = page) {
-  await click(label, within);
-  await fill(fields, dialog());
-  await click(label, dialog());
-}
-
-const perform = (...parameters) => attempt(...parameters).then(() => gone(dialog()));
 const search = fields => fill(fields).then(() => click('Search'));
 const CONFIRMATION = "Type the topic's name to confirm";
-const logIn = (User, Password) => fill({ User, Password }).then(() => page.keyboard.press('Enter'));
-const logInAsAdmin = () => logIn('admin', read('security/admin.password')).then(() => see('User:admin'));
 
 /** Exports messages, and returns the lines of the file. */
 async function exportLines(fields, preview) {
@@ -103,34 +50,9 @@ async function exportLines(fields, preview) {
   return readFileSync(await download.path(), 'utf8').trimEnd().split(/\r?\n/);
 }
 
-/** Repeats a step twice a second until the expectation is met, or fails with it. */
-async function repeatUntil(expectation, step) {
-  const met = expectation.then(() => true);
-  do await step(); while (!await Promise.race([met, page.waitForTimeout(500)]));
-}
-
-/** Runs the steps in another browser profile. */
-async function on(other, steps) {
-  const own = page;
-  page = other;
-  await steps().finally(() => { page = own; });
-}
-
-before(async () => {
-  browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-quic', '--disable-gpu'] });
-  page = await newPage();
-});
-
-afterEach(async context => {
-  if (context.passed === false) console.log(page.url(), (await page.innerText('body')).slice(0, 1500));
-  await page.keyboard.press('Escape');
-  assert.equal(await page.locator('#app script, main img').count(), 0);
-  assert.deepEqual(violations.splice(0), []);
-});
-
-after(() => browser.close());
-
 test('login rejects a wrong password and keeps the deep link', async () => {
+  await page.context().clearCookies();
+  await page.goto('about:blank');
   const response = await open('topics');
   assert.match(response.headers()['content-security-policy'], /default-src 'none'.*frame-ancestors 'none'/);
   await logIn('admin', 'wrong-password');
@@ -204,6 +126,9 @@ test('a queue shows its leases and redrives its dead letters', async context => 
   await click('Close');
   await follow(`${TOPIC}-0 @ 0`);
   await see(`${TOPIC}.dlq`, row(QUEUE));
+  await fill({ 'Find by': 'Key' });
+  await page.getByPlaceholder('By key').waitFor();
+  assert.equal(await page.getByLabel('Partition', { exact: true }).inputValue(), '');
   await page.goBack();
   await perform('Redrive', {}, row(PAYLOAD));
   await see('No dead letters.');
@@ -216,13 +141,13 @@ test('a queue shows its leases and redrives its dead letters', async context => 
   await follow('In flight');
   await see('worker-7', row('Leased'));
   settle({ action: 'RELEASE', delayMillis: 600_000 });
-  await see('Retrying', page.getByRole('table'));
+  await see(/is due at [\d-]+ [\d:]+ GMT\+9/, row('Retrying'));
 });
 
 test('the list of queues shows the backlog, its age and the dead letters', async () => {
   await follow('Queues');
   await see(/^[\d.]+ (s|min)$/, row(QUEUE));
-  const [backlog, , deadLettered] = (await row(QUEUE).getByRole('cell').allTextContents()).slice(3);
+  const [backlog, , , deadLettered] = (await row(QUEUE).getByRole('cell').allTextContents()).slice(3);
   assert.deepEqual([backlog, deadLettered], ['1', '2']);
   await follow(QUEUE);
   await see('Start offset');
@@ -231,7 +156,7 @@ test('the list of queues shows the backlog, its age and the dead letters', async
 test('a long list of queues is measured in parts', async context => {
   context.after(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
   const groups = Array.from({ length: 2000 }, (_, i) => ({ group: `q${i}`, members: 0 }));
-  const json = { partitions: [{ backlog: 7 }], oldestAgeMillis: 60_000, oldestAgeIsLowerBound: true };
+  const json = { partitions: [], counts: { backlog: 7 }, oldestAgeMillis: 60_000, oldestAgeIsLowerBound: true };
   let requests = 0;
   await page.route('**/share-groups', route => route.fulfill({ json: { groups } }));
   await page.route('**/share-groups/q*', route => route.fulfill({ json, status: ++requests === 1 ? 503 : 200 }));
@@ -259,10 +184,14 @@ test('the message browser pages, seeks, filters and tails', async () => {
   assert.deepEqual(await column(3), Array.from({ length: 50 }, (_, i) => `${69 - i}`));
   await search({ Start: 'Offset', Offset: '117', Partition: '1' });
   await see(/^3 messages/);
-  await search({ 'Start': 'Time', 'Time': '2020-01-01T00:00:01', 'Partition': '', 'CEL filter': 'json.n % 100 == 7' });
+  await fill({ 'Start': 'Time', 'Time (Asia/Tokyo)': '2020-01-01T09:00:01' });
+  await search({ 'Partition': '', 'CEL filter': 'json.n % 100 == 7' });
+  assert.match(page.url(), new RegExp(`at=${Date.parse('2020-01-01T00:00:01Z')}`));
   await page.reload();
   await see(/^2 messages/);
   assert.deepEqual(await column(3), ['7', '107']);
+  await search({ 'CEL filter': 'json.misspelt == 7' });
+  await see("the header or field 'misspelt' is missing");
   await search({ 'CEL filter': 'json.n ==' });
   await see('Invalid request');
   await search({ 'Start': 'Live tail', 'CEL filter': '' });
@@ -355,7 +284,10 @@ test('a queue is paused, shown on the overview, purged and resumed', async conte
   await page.getByRole('link', { name: 'Overview' }).click();
   await see('97 messages in 1 share group', region('Queue backlog'));
   await follow(group);
-  await perform('Purge messages');
+  await click('Purge messages');
+  await see('The records stay in the topic', dialog());
+  await click('Purge messages', dialog());
+  await gone(dialog());
   assert.equal(describe().partitions.find(one => one.partition === 1).start_offset, '120');
   await perform('Resume');
   await see('Active');
@@ -386,6 +318,7 @@ test('a message is traced by its key, and its partition shows the Raft state', a
   await click('Trace');
   await see('Stored', region('Replicas'));
   await see(/^Passed$/, row(GROUP));
+  await see(/^[\d-]+ [\d:]+ GMT\+9$/);
   await follow(`${TOPIC}-0`);
   await see(/^Leader$/, region('Raft state'));
   await see('Follower', region('Raft state'));

@@ -4,7 +4,7 @@ import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from '
 import { events, get, logIn, logOut, useLoad } from './api.js';
 import { toBase64 } from './format.js';
 import { loadStatus } from './status.js';
-import { badge, Empty, Failure, Field, href, html, loaded, Page, submitting } from './ui.js';
+import { badge, DialogHost, Empty, Failure, Field, href, html, loaded, Page, submitting, useEvent } from './ui.js';
 import { Brokers } from './pages/brokers.js';
 import { Groups } from './pages/groups.js';
 import { Operations } from './pages/operations.js';
@@ -36,13 +36,6 @@ const SECTIONS = [
 ];
 
 const brand = html`<div class="brand"><img src="console/logo.svg" alt="" width="28" height="28" />Millrace</div>`;
-
-function useEvent(target, name, listener) {
-  useLayoutEffect(() => {
-    target.addEventListener(name, listener);
-    return () => target.removeEventListener(name, listener);
-  }, []);
-}
 
 function App() {
   const [needsLogin, setNeedsLogin] = useState(false);
@@ -105,13 +98,13 @@ function Shell({ identity }) {
         <${ReadOnlyHint} role=${status.data?.role} />
         <${Content} key=${path} ...${{ section, segments, search, status, identity }} />
       </main>
-      <${Toast} />
+      <${Toasts} />
     </div>`;
 }
 
 function Content(props) {
   const [error] = useErrorBoundary(error => console.error(error));
-  return error ? html`<${Failure} error=${error} />` : html`<${Section} ...${props} />`;
+  return error ? html`<${Failure} error=${error} />` : html`<${Section} ...${props} /><${DialogHost} />`;
 }
 
 function Section({ section, segments, search, ...shared }) {
@@ -128,14 +121,24 @@ const OtherBrokers = ({ brokerId, brokers }) => html`
       <a href="${location.protocol}//${broker.http}/${location.hash}">broker ${broker.id}</a>`)}
   </p>`;
 
-function Toast() {
-  const [event, setEvent] = useState();
-  useEvent(window, 'toast', setEvent);
+function Toasts() {
+  const [success, setSuccess] = useState();
+  const [failures, setFailures] = useState([]);
+  useEvent(window, 'toast', ({ detail }) =>
+    detail.isFailure ? setFailures(all => [...all, detail]) : setSuccess(detail));
   useEffect(() => {
-    const timer = setTimeout(setEvent, 6000);
+    const timer = setTimeout(setSuccess, 6000);
     return () => clearTimeout(timer);
-  }, [event]);
-  return html`<div class="toast" role="status">${event?.detail}</div>`;
+  }, [success]);
+  return html`
+    <div class="toasts stack">
+      ${failures.map(failure => html`
+        <div class="notice bad row" role="alert">
+          <p class="grow">${failure.text}</p>
+          <button onClick=${() => setFailures(all => all.filter(one => one !== failure))}>Dismiss</button>
+        </div>`)}
+      <div class="toast" role="status">${success?.text}</div>
+    </div>`;
 }
 
 function focusSearch(event) {

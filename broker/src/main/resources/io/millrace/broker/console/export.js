@@ -53,31 +53,32 @@ function download(file) {
 
 /** Exports the messages that are shown, or those of the whole query. The preview says if the file is incomplete. */
 export function Export({ selection, shown, shownWarnings }) {
-  const job = useRef({});
+  const running = useRef();
   async function preview({ scope, format }) {
     const reader = scope === 'all' ? new Reader(selection) : null;
-    const current = job.current = { reader };
+    running.current = reader;
     const records = reader ? await reader.next(LIMITS) : shown;
-    current.file = toFile(selection.topic, records, format);
+    const file = toFile(selection.topic, records, format);
     const reason = reader?.hasMore && (reader.stoppedBy ?? `the limit of ${plural(LIMITS.records, 'message')}`);
-    return html`
-      <p>${current.file.name} has ${plural(records.length, 'message')} in ${bytes(current.file.size)}.</p>
+    const view = html`
+      <p>${file.name} has ${plural(records.length, 'message')} in ${bytes(file.size)}.</p>
       <${Warnings} of=${reader ? reader.warnings : shownWarnings} />
       ${reason && html`
         <p class="notice warning">The export stopped early at ${reason}. Use millrace consume for more.</p>`}`;
+    return { view, plan: file };
   }
   const scopes = { page: 'The messages on this page', ...selection.from !== 'live' && { all: 'All that match' } };
   return html`
-    <${Action} label="Export" title="Export messages" preview=${preview} run=${() => download(job.current.file)}>
-      <${ExportFields} job=${job} scopes=${scopes} />
+    <${Action} label="Export" title="Export messages" preview=${preview} run=${(_, file) => download(file)}>
+      <${ExportFields} running=${running} scopes=${scopes} />
     <//>`;
 }
 
-/** Closing the dialog ends its export, and frees the file. */
-function ExportFields({ job, scopes }) {
+/** Closing the dialog ends its export. */
+function ExportFields({ running, scopes }) {
   useEffect(() => () => {
-    job.current.reader?.close();
-    job.current = {};
+    running.current?.close();
+    running.current = null;
   }, []);
   return html`
     <${Field} label="Messages" name="scope" options=${scopes} />

@@ -17,8 +17,18 @@ function scaled(value, units) {
 export const bytes = value => scaled(value, ['B', 'KiB', 'MiB', 'GiB', 'TiB'].map((unit, i) => [unit, 1024 ** i]));
 export const duration = millis => scaled(millis, [['ms', 1], ['s', 1e3], ['min', 6e4], ['h', 36e5], ['d', 864e5]]);
 
-/** Formats a local time. The Swedish locale follows ISO 8601. */
-export const time = value => value ? new Date(value).toLocaleString('sv') : UNKNOWN;
+/** The browser's time zone, in which the console shows and reads all times. */
+export const ZONE = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** Formats a time with its zone. The Swedish locale follows ISO 8601. */
+export const time = value => value ? new Date(value).toLocaleString('sv', { timeZoneName: 'short' }) : UNKNOWN;
+
+/** Formats a time without its zone, for a place that names the zone itself. */
+export const localTime = millis => new Date(millis).toLocaleString('sv');
+
+/** Formats a summary that the broker has written. Its deadlines are in UTC. */
+export const summaryText = text =>
+  sentence(text.replace(/(?<=\b(at|until) )\d{4}-\d\d-\d\dT[\d:.]+Z/g, utc => time(utc)));
 
 /** Turns SCHEDULED_STATE_DEAD_LETTER into "Dead letter". */
 export const words = constant => sentence(constant.replace(/^\w+_STATE_/, '').replaceAll('_', ' ').toLowerCase());

@@ -26,6 +26,8 @@ export class Reader {
   skipped = 0;
   /** The limit or the failure that has cut the last page short, if any. */
   stoppedBy;
+  /** What a message lacked that the filter reads, if the filter has skipped one for that reason. */
+  skipReason;
   #receivedBytes = 0;
   #closed = false;
   #unopened = [];
@@ -164,6 +166,7 @@ export class Reader {
 
   async #fetch({ partition }, offset) {
     const response = await query('fetch', { topic: this.topic, partition, offset, filter: this.filter });
+    this.skipReason ||= response.filterSkipReason;
     const received = response.records.map(inBase64);
     this.#receivedBytes += sum(received, sizeOf);
     const records = received.filter(record => !this.text || contains(record, this.text));

@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from './lib/hooks.js';
 import htm from './lib/htm.js';
-import { count, parsePairs, sentence, words } from './format.js';
+import { count, localTime, parsePairs, sentence, words, ZONE } from './format.js';
 
 export const html = htm.bind(h);
 
@@ -23,7 +23,7 @@ export const traceLink = ({ topic, partition, offset }, text = `${topic}-${parti
   html`<a href=${href(['trace'], { topic, partition, offset })}>${text}</a>`;
 
 const TONES = {
-  good: /^(OK|HEALTHY|ACTIVE|PASSIVE|RUNNING|.*STABLE|STORED|DONE|PASSED|ALLOW|COMMITTED|.*COMPLETE_COMMIT)$/,
+  good: /^(OK|HEALTHY|ACTIVE|PASSIVE|RUNNING|.*STABLE|STORED|DONE|COMPLETED|PASSED|ALLOW|COMMITTED|.*COMPLETE_COMMIT)$/,
   warning: /^(WARNING|DRAINING|PAUSED.*|.*REBALANCING|RETRYING|BLOCKED|BEHIND|UNDER_REPLICATED|REBUILDING|RECOVERING)$/,
   bad: /^(CRITICAL|DOWN|FAILED|DENY|NO_LEADER|NO_RESPONSE|.*ABORT.*|.*DEAD_LETTER.*)$/,
   accent: /^(LEADER|LEASED|CONTROLLER|.*ONGOING)$/,
@@ -84,7 +84,7 @@ export const loaded = ({ data, error }, render) => html`
 /**
  * A table with sorting, pages and an optional search field. A column is [title, value(row), render(value, row)], where
  * the value is used to sort and search. A column without a title holds buttons, and the table then needs id(row), so
- * that an open dialog stays with its row. onShown gets the rows of the current page.
+ * that the focus stays with its row. onShown gets the rows of the current page.
  */
 export function Table({ rows, columns, id, empty, search, tools, onShown }) {
   const [text, setText] = useState('');
@@ -148,6 +148,11 @@ export function Field({ label, hint, options, initial, wide, ...props }) {
     </label>`;
 }
 
+/** A field for a time in the browser's zone. Date.parse reads its value. */
+export const TimeField = ({ name, initial }) => html`
+  <${Field} label="Time (${ZONE})" name=${name} type="datetime-local" step="1" required
+    initial=${initial && localTime(initial)} />`;
+
 export const Check = ({ label, ...props }) =>
   html`<label class="row"><input type="checkbox" ...${props} />${label}<//>`;
 
@@ -157,7 +162,8 @@ export const submitting = handle => event => {
   handle(Object.fromEntries(new FormData(event.target)));
 };
 
-export const toast = text => dispatchEvent(new CustomEvent('toast', { detail: text }));
+/** Reports the outcome of an action. A failure stays until the user dismisses it. */
+const toast = (text, isFailure) => dispatchEvent(new CustomEvent('toast', { detail: { text, isFailure } }));
 
 /** Copies text() to the clipboard. The button shows the outcome, because an open dialog would cover a toast. */
 export function CopyButton({ label, text, disabled }) {
@@ -181,49 +187,64 @@ async function writeClipboard(text) {
   if (!isCopied) throw new Error('The browser refused to copy.');
 }
 
-export function Dialog({ title, onClose, children }) {
+/** Opens a dialog. It belongs to the page, so it keeps its error even if a reload removes the row that opened it. */
+export const openDialog = (title, content) => dispatchEvent(new CustomEvent('dialog', { detail: { title, content } }));
+
+export function useEvent(target, name, listener) {
+  useLayoutEffect(() => {
+    target.addEventListener(name, listener);
+    return () => target.removeEventListener(name, listener);
+  }, []);
+}
+
+/** The place where a page shows its open dialog. */
+export function DialogHost() {
+  const [event, setEvent] = useState();
+  useEvent(window, 'dialog', setEvent);
+  const close = () => setEvent(current => current === event ? undefined : current);
+  return event && html`<${Dialog} key=${event.timeStamp} ...${event.detail} onClose=${close} />`;
+}
+
+function Dialog({ title, content, onClose }) {
   const dialog = useRef();
   useLayoutEffect(() => dialog.current.showModal(), []);
-  return html`<dialog ref=${dialog} aria-label=${title} onClose=${onClose}><h2>${title}</h2>${children}</dialog>`;
+  return html`<dialog ref=${dialog} aria-label=${title} onClose=${onClose}><h2>${title}</h2>${content}</dialog>`;
 }
 
 export const CloseButton = ({ children }) =>
   html`<button type="button" onClick=${event => event.target.closest('dialog').close()}>${children}</button>`;
 
 /**
- * A button that asks for confirmation, with its children as the form, and then calls run(values). If run returns a
- * string, that is the success message. With preview(values), the user must first see its result for the same values.
+ * A button that asks for confirmation, with its children as the form, and then calls run(values, plan). If run returns
+ * a string, that is the success message. With preview(values), which returns { view, plan }, the user must first see
+ * that view for the same values.
  */
 export function Action({ label, title = label, danger, primary, ...form }) {
-  const [open, setOpen] = useState(false);
-  return html`
-    <button class=${danger ? 'danger' : primary && 'primary'} onClick=${() => setOpen(true)}>${label}</button>
-    ${open && html`
-      <${Dialog} title=${title} onClose=${() => setOpen(false)}>
-        <${ActionForm} ...${{ label, title, danger, ...form }} />
-      <//>`}`;
+  const open = () => openDialog(title, html`<${ActionForm} ...${{ label, title, danger, ...form }} />`);
+  return html`<button class=${danger ? 'danger' : primary && 'primary'} onClick=${open}>${label}</button>`;
 }
 
 function ActionForm({ label, title, danger, run, preview, children }) {
   const form = useRef();
-  const [{ busy, error, plan }, setState] = useState({});
-  const needsPreview = preview && !plan;
+  const [{ busy, error, previewed }, setState] = useState({});
+  const needsPreview = preview && !previewed;
   async function submit(values) {
-    setState({ busy: true, plan });
+    setState({ busy: true, previewed });
     try {
-      if (needsPreview) return setState({ plan: await preview(values) });
-      const result = await run(values);
+      if (needsPreview) return setState({ previewed: await preview(values) });
+      const result = await run(values, previewed?.plan);
       toast(typeof result === 'string' ? result : `Done: ${title}`);
       form.current?.closest('dialog').close();
     } catch (error) {
+      // Without a form, the user has closed the dialog meanwhile.
       if (form.current) setState({ error });
-      else if (!needsPreview) toast(`Failed: ${title}. ${error.message}`); // The user has closed the dialog meanwhile.
+      else if (!needsPreview) toast(`Failed: ${title}. ${sentence(error.message)}`, true);
     }
   }
   return html`
     <form ref=${form} onSubmit=${submitting(submit)} onInput=${() => setState({})}>
       <fieldset disabled=${busy}>${children}</fieldset>
-      ${plan}
+      ${previewed?.view}
       <${Failure} error=${error} />
       <div class="row end">
         <${CloseButton}>Close<//>

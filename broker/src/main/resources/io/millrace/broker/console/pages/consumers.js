@@ -5,19 +5,26 @@ import { withTotals } from '../measure.js';
 import { Card, html, link, loaded, Table } from '../ui.js';
 
 export const Consumers = ({ topic }) => html`
-  <${GroupsOfTopic} topic=${topic} title="Consumer groups" resource="groups" section="groups" column="Lag" field="lag"
-    empty="No consumer group that you can see reads this topic." />
+  <${GroupsOfTopic} topic=${topic} title="Consumer groups" resource="groups" section="groups" column="Lag"
+    totalsIn=${lagIn} empty="No consumer group that you can see reads this topic." />
   <${GroupsOfTopic} topic=${topic} title="Queues" resource="share-groups" section="queues" column="Backlog"
-    field="backlog" empty="No share group that you can see reads this topic." />`;
+    totalsIn=${backlogIn} empty="No share group that you can see reads this topic." />`;
 
-/** Lists the groups of an API resource that read the topic, each with the sum of a field of the topic's partitions. */
-function GroupsOfTopic({ topic, title, resource, section, column, field, empty }) {
+function lagIn(description, topic) {
+  const partitions = description.partitions.filter(one => one.topic === topic);
+  const isKnown = partitions.some(one => one.lag != null);
+  return { readsTopic: partitions.length > 0, records: isKnown ? sum(partitions, one => one.lag) : null };
+}
+
+function backlogIn(description, topic) {
+  const found = description.topics.find(one => one.topic === topic);
+  return { readsTopic: Boolean(found), records: found?.counts.backlog };
+}
+
+/** Lists the groups of an API resource that read the topic, each with totalsIn(description, topic). */
+function GroupsOfTopic({ topic, title, resource, section, column, totalsIn, empty }) {
   const isShown = one => one.totals?.readsTopic;
-  async function totalsOf({ group }) {
-    const partitions = (await get(resource, group)).partitions.filter(one => one.topic === topic);
-    const isKnown = partitions.some(one => one[field] != null);
-    return { readsTopic: partitions.length > 0, records: isKnown ? sum(partitions, one => one[field]) : null };
-  }
+  const totalsOf = async ({ group }) => totalsIn(await get(resource, group), topic);
   async function load(previous) {
     return withTotals((await get(resource)).groups, { previous, id: one => one.group, isShown, totalsOf });
   }

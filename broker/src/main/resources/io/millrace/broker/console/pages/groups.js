@@ -1,7 +1,9 @@
 import { useState } from '../lib/hooks.js';
 import { change, get, query, useLoad } from '../api.js';
 import { count, sum } from '../format.js';
-import { Action, badge, Card, Facts, Field, go, html, link, loaded, Page, partitionLink, Table } from '../ui.js';
+import {
+  Action, badge, Card, Facts, Field, go, html, link, loaded, Page, partitionLink, Table, TimeField,
+} from '../ui.js';
 
 export const Groups = ({ path: [group], status }) =>
   group ? html`<${Group} group=${group} />` : html`<${GroupList} lags=${status.data?.lags ?? []} />`;
@@ -26,7 +28,8 @@ const partitionCount = topics => sum(topics, topic => topic.partitions.length);
 function Group({ group }) {
   const description = useLoad(() => get('groups', group));
   const actions = description.data && html`
-    <${ResetOffsets} action="reset-offsets" ...${description.data} />
+    <${ResetOffsets} action="reset-offsets" group=${group}
+      topics=${description.data.partitions.map(one => one.topic)} />
     <${Action} label="Delete group" title="Delete group ${group}" danger
       run=${() => change('delete-group', { group }).then(() => go(['groups']))}>
       <p>This deletes the group's committed offsets. The group must have no members.</p>
@@ -60,26 +63,27 @@ function Group({ group }) {
     <//>`;
 }
 
-export function ResetOffsets({ action, group, partitions, children }) {
-  const request = ({ topic, to, offset, time }) => ({
-    group,
-    partitions: topic ? [{ topic }] : [],
-    ...{ offset: { offset: +offset }, time: { timestampMillis: Date.parse(time) } }[to] ?? { [to]: true },
-  });
-  const preview = async values => html`
-    <${Table} rows=${(await query(action, { ...request(values), dryRun: true })).offsets} columns=${[
-      ['Partition', one => `${one.topic}-${one.partition}`],
-      ['Now', one => one.before],
-      ['After', one => one.after],
-      ['Effect', effectOf],
-    ]} empty="No offset would change." />`;
-  const topics = Object.fromEntries([['', 'All topics'], ...partitions.map(({ topic }) => [topic, topic])]);
+/** Applies exactly the offsets of its preview, so that it skips no record that arrives before the confirmation. */
+export function ResetOffsets({ action, group, topics, children }) {
+  async function preview({ topic, to, offset, time }) {
+    const position = { offset: { offset: +offset }, time: { timestampMillis: Date.parse(time) } }[to] ?? { [to]: true };
+    const { offsets } = await query(action, { group, partitions: topic ? [{ topic }] : [], ...position, dryRun: true });
+    const view = html`
+      <${Table} rows=${offsets} empty="No offset would change." columns=${[
+        ['Partition', one => `${one.topic}-${one.partition}`],
+        ['Now', one => one.before],
+        ['After', one => one.after],
+        ['Effect', effectOf],
+      ]} />`;
+    return { view, plan: { offsets } };
+  }
+  const run = (_, plan) => plan.offsets.length ? change(action, { group, plan }) : 'No offset has changed';
+  const options = Object.fromEntries([['', 'All topics'], ...topics.map(topic => [topic, topic])]);
   return html`
-    <${Action} label="Reset offsets" danger preview=${preview}
-      run=${values => change(action, request(values))}>
+    <${Action} label="Reset offsets" danger preview=${preview} run=${run}>
       <p>Stop the group's consumers first.</p>
       ${children}
-      <${Field} label="Topic" name="topic" options=${topics} initial="" />
+      <${Field} label="Topic" name="topic" options=${options} initial="" />
       <${Position} />
     <//>`;
 }
@@ -95,5 +99,5 @@ function Position() {
     <${Field} label="Reset to" name="to" onChange=${event => setTo(event.target.value)}
       options=${{ earliest: 'Earliest', latest: 'Latest', offset: 'Offset', time: 'Time' }} />
     ${to === 'offset' && html`<${Field} label="Offset" name="offset" type="number" min="0" required />`}
-    ${to === 'time' && html`<${Field} label="Time" name="time" type="datetime-local" step="1" required />`}`;
+    ${to === 'time' && html`<${TimeField} name="time" />`}`;
 }

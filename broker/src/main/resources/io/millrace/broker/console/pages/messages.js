@@ -5,8 +5,8 @@ import { parsePairs, plural, time } from '../format.js';
 import { Reader } from '../reader.js';
 import { excerpt, RecordView } from '../record.js';
 import {
-  Action, Card, Check, CloseButton, CopyButton, Dialog, Failure, Field, go, html, Loading, submitting, Table, traceLink,
-  Warnings,
+  Action, Card, Check, CloseButton, CopyButton, Failure, Field, go, html, Loading, openDialog, submitting, Table,
+  TimeField, traceLink, Warnings,
 } from '../ui.js';
 
 const PARTITIONS_MAX = 32;
@@ -59,9 +59,7 @@ export function Messages({ topic, partitionCount, parameters }) {
           onChange=${e => setStart(e.target.value)} />
         ${start === 'offset' && html`
           <${Field} label="Offset" name="at" type="number" min="0" initial=${from === start ? at : 0} required />`}
-        ${start === 'time' && html`
-          <${Field} label="Time" name="at" type="datetime-local" step="1" required
-            initial=${time(from === start ? +at : Date.now() - 60_000)} />`}
+        ${start === 'time' && html`<${TimeField} name="at" initial=${from === start ? +at : Date.now() - 60_000} />`}
         <${Field} label="Partition" name="partition" type="number" min="0" max=${partitionCount - 1}
           initial=${partition} placeholder=${canReadAll ? 'All' : ''} required=${!canReadAll} />
         <${Field} label="Contains text" name="text" type="search" wide initial=${text}
@@ -79,7 +77,6 @@ function Results(selection) {
   const [reader] = useState(() => new Reader(selection));
   const [{ records, error, busy }, setState] = useState({ busy: true });
   const [paused, setPaused] = useState(false);
-  const [selected, select] = useState();
   async function read() {
     setState({ records, error, busy: true });
     try {
@@ -116,21 +113,24 @@ function Results(selection) {
       </div>
       ${reader.stoppedBy && !error && html`
         <p class="notice warning">The search stopped early at ${reader.stoppedBy}. Click ${more} to continue.</p>`}
+      ${reader.skipReason && html`
+        <p class="notice ${records.length ? '' : 'warning'}">
+          The filter skipped messages that lack what it reads (${reader.skipReason}).
+        </p>`}
       <${Table} rows=${records} id=${one => `${one.partition}:${one.offset}`} empty=${empty} columns=${[
         ['Time', one => time(one.timestampMillis)],
         ['Partition', one => one.partition],
         ['Offset', one => one.offset],
         ['Key', one => one.key, (key, one) => excerpt(one, 'key')],
         ['Value', one => one.value, (value, one) => excerpt(one, 'value')],
-        ['', one => html`<button onClick=${() => select(one)}>View</button>`],
-      ]} />`}
-    ${selected && html`
-      <${Dialog} title="${selected.topic}-${selected.partition} @ ${selected.offset}" onClose=${() => select()}>
-        <${RecordView} record=${selected} />
-        <div class="row end">
-          ${traceLink(selected, 'Where is this message?')}
-          <${CopyButton} label="Copy as JSON" text=${() => toJson(selected)} />
-          <${CloseButton}>Close<//>
-        </div>
-      <//>`}`;
+        ['', one => html`<button onClick=${() => showMessage(one)}>View</button>`],
+      ]} />`}`;
 }
+
+const showMessage = record => openDialog(`${record.topic}-${record.partition} @ ${record.offset}`, html`
+  <${RecordView} record=${record} />
+  <div class="row end">
+    ${traceLink(record, 'Where is this message?')}
+    <${CopyButton} label="Copy as JSON" text=${() => toJson(record)} />
+    <${CloseButton}>Close<//>
+  </div>`);

@@ -55,12 +55,13 @@ const drainButton = ({ id: brokerId, state }) => state === 'DRAINING'
 function Planned({ action, request = {}, children, ...button }) {
   async function preview() {
     const { moves, warnings } = await query(action, { ...request, dryRun: true });
-    return html`
+    const view = html`
       <h3>Plan: ${plural(moves.length, 'change')}</h3>
       <${Warnings} of=${warnings} />
       <${Table} rows=${moves} empty="Nothing needs to move."
         columns=${[...MOVE_COLUMNS, ['Reason', move => sentence(move.reason)]]} />
       <p class="muted">The controller plans again when you confirm, so the result can differ.</p>`;
+    return { view };
   }
   return html`<${Action} ...${button} preview=${preview} run=${() => change(action, request)}><p>${children}</p><//>`;
 }

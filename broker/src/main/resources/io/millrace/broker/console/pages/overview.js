@@ -1,7 +1,7 @@
 import { useLayoutEffect, useRef } from '../lib/hooks.js';
 import uPlot from '../lib/uplot.js';
 import { get, useLoad } from '../api.js';
-import { bytes, compact, count, duration, sentence, sum, time, words } from '../format.js';
+import { bytes, compact, count, duration, localTime, sentence, sum, time, words } from '../format.js';
 import { Card, Facts, html, loaded, Page, Warnings } from '../ui.js';
 import { LargestQueues } from './queues.js';
 
@@ -10,6 +10,8 @@ const COLORS = ['#15a0b8', '#e8850c'];
 const SHADE = '#7d889640';
 const POWERS_OF_TWO = Array.from({ length: 44 }, (_, i) => 2 ** i);
 const AXIS = { stroke: '#7d8896', grid: { stroke: '#7d889628', width: 1 }, ticks: { show: false } };
+
+const timeOfDay = seconds => localTime(seconds * 1000).slice(-8);
 
 export const Overview = ({ status }) => html`
   <${Page} title="Overview">${loaded(status, ({ brokers, reports, problems, silent, health }) => {
@@ -95,7 +97,7 @@ function Chart({ title, history, series, format, steps }) {
         y: { range: (_, min, max) => [0, (max || 1) * 1.15] },
       },
       axes: [
-        { ...AXIS, space: 90, size: 30, values: (_, ticks) => ticks.map(seconds => time(seconds * 1000).slice(-8)) },
+        { ...AXIS, space: 90, size: 30, values: (_, ticks) => ticks.map(timeOfDay) },
         { ...AXIS, ...steps, size: 64, values: (_, ticks) => ticks.map(format) },
       ],
       series: [{}, ...Object.keys(series).map((label, i) => ({

@@ -1,15 +1,19 @@
 import { useRef, useState } from '../lib/hooks.js';
-import { change, get, query, useLoad } from '../api.js';
-import { count, duration, inBase64, plural, sentence, sum, time } from '../format.js';
+import { change, get, useLoad } from '../api.js';
+import { count, duration, plural, sentence, sum, summaryText } from '../format.js';
 import { totalColumn, withTotals } from '../measure.js';
-import { excerpt, RecordView } from '../record.js';
 import {
-  Action, badge, Card, Check, CloseButton, Dialog, Empty, Facts, Field, go, html, link, loaded, Page, partitionLink,
-  Settings, Table, Tabs, traceLink,
+  Action, badge, Card, Check, Empty, Facts, Field, go, href, html, link, loaded, Page, partitionLink, Settings, Table,
+  Tabs, traceLink, Warnings,
 } from '../ui.js';
+import { DeadLetters, DeadLetterSources } from './dead-letters.js';
 import { ResetOffsets } from './groups.js';
+import { Scheduled } from './scheduled.js';
 
+const TABS = ['progress', 'in-flight', 'delayed', 'dead-letters', 'settings'];
 const LARGEST_SHOWN = 5;
+const NO_TOPIC = 'The group has no topic yet.';
+const DEAD_LETTERED = 'Dead-lettered, all time';
 
 const stateOf = group => group.pausedByOperator ? 'PAUSED_BY_OPERATOR' : group.paused ? 'PAUSED_BY_BREAKER' : 'ACTIVE';
 const oldestAge = ({ oldestAgeMillis: millis, oldestAgeIsLowerBound }) =>
@@ -18,10 +22,14 @@ const oldestAge = ({ oldestAgeMillis: millis, oldestAgeIsLowerBound }) =>
 export const Queues = ({ path: [group, tab = 'progress'] }) =>
   group ? html`<${Queue} group=${group} tab=${tab} />` : html`<${QueueList} />`;
 
+const deadLetteredOf = ({ partitions }) => sum(partitions, one => one.deadLettered);
+const atLeast = (number, { countsAreLowerBounds }) => `${countsAreLowerBounds ? '≥ ' : ''}${count(number)}`;
+
 async function totalsOf({ group }) {
-  const { partitions, oldestAgeMillis, oldestAgeIsLowerBound } = await get('share-groups', group);
-  const total = field => sum(partitions, partition => partition[field]);
-  return { backlog: total('backlog'), deadLettered: total('deadLettered'), oldestAgeMillis, oldestAgeIsLowerBound };
+  const description = await get('share-groups', group);
+  const { counts, countsAreLowerBounds, oldestAgeMillis, oldestAgeIsLowerBound } = description;
+  const deadLettered = deadLetteredOf(description);
+  return { ...counts, countsAreLowerBounds, deadLettered, oldestAgeMillis, oldestAgeIsLowerBound };
 }
 
 async function loadQueues(previous, shown) {
@@ -38,9 +46,10 @@ function QueueList() {
         ['Share group', one => one.group, name => link('queues', name)],
         ['State', stateOf, badge],
         ['Members', one => one.members],
-        totalColumn('Backlog', 'backlog', count),
+        totalColumn('Backlog', 'backlog', atLeast),
+        totalColumn('Scheduled', 'scheduled', atLeast),
         totalColumn('Oldest message', 'oldestAgeMillis', (_, totals) => oldestAge(totals)),
-        totalColumn('Dead-lettered', 'deadLettered', count),
+        totalColumn(DEAD_LETTERED, 'deadLettered', count),
       ]}
         onShown=${rows => { shown.current = new Set(rows.map(one => one.group)); }}
         empty="There are no share groups that you can see. Start one with: millrace queue consume TOPIC --group NAME"
@@ -56,16 +65,17 @@ export function LargestQueues() {
   const measured = groups.filter(one => one.totals).sort((a, b) => b.totals.backlog - a.totals.backlog);
   const largest = measured.slice(0, LARGEST_SHOWN);
   const backlog = plural(sum(measured, one => one.totals.backlog), 'message');
+  const isLowerBound = measured.length < groups.length || measured.some(one => one.totals.countsAreLowerBounds);
   shown.current = new Set(largest.map(one => one.group));
   return (groups.length > 0 || list.error) && html`
     <${Card} title="Queue backlog">${loaded(list, () => html`
       <p class="muted">
-        ${measured.length < groups.length && 'At least '}${backlog} in ${plural(groups.length, 'share group')}.
+        ${isLowerBound && 'At least '}${backlog} in ${plural(groups.length, 'share group')}.
       </p>
       <${Table} rows=${largest} empty="No backlog could be measured." columns=${[
         ['Share group', one => one.group, name => link('queues', name)],
         ['State', stateOf, badge],
-        totalColumn('Backlog', 'backlog', count),
+        totalColumn('Backlog', 'backlog', atLeast),
         totalColumn('Oldest message', 'oldestAgeMillis', (_, totals) => oldestAge(totals)),
       ]} />`)}
     <//>`;
@@ -74,19 +84,32 @@ export function LargestQueues() {
 /** A group that was deleted meanwhile must not be created again. */
 const alter = (group, settings, reset) => change('alter-share-group', { group, settings, reset, mustExist: true });
 
-function Purge({ group, partitions = [] }) {
+function Purge({ group, topics }) {
   const run = ({ topic, delayed }) => change('purge-share-group', { group, topic, cancelDelayed: Boolean(delayed) });
-  const topics = Object.fromEntries(partitions.map(one => [one.topic, one.topic]));
-  return partitions.length > 0 && html`
+  return topics.length > 0 && html`
     <${Action} label="Purge messages" title="Purge the messages of ${group}" danger run=${run}>
-      <p>This discards the group's waiting, retrying and leased messages. The records stay in the topic.</p>
-      <${Field} label="Topic" name="topic" options=${topics} />
-      <${Check} label="Also cancel the topic's delayed messages, for all of its readers" name="delayed" />
+      <${PurgeFields} topics=${topics} />
     <//>`;
+}
+
+function PurgeFields({ topics }) {
+  const [chosen, choose] = useState(topics[0]);
+  return html`
+    <p>This discards the group's waiting, retrying and leased messages.</p>
+    <${Field} label="Topic" name="topic" options=${Object.fromEntries(topics.map(one => [one.topic, one.topic]))}
+      onChange=${event => choose(topics[event.target.selectedIndex])} />
+    ${chosen.deletesFinishedRecords ? html`
+      <p class="notice warning">
+        The topic deletes the records one to two minutes after all of its readers have finished them. A reset cannot
+        bring them back.
+      </p>` : html`<p>The records stay in the topic until its retention removes them.</p>`}
+    <${Check} label="Also cancel the topic's delayed messages, for all of its readers" name="delayed" />`;
 }
 
 function Queue({ group, tab }) {
   const description = useLoad(() => get('share-groups', group));
+  const topics = description.data?.topics ?? [];
+  const forEachTopic = render => topics.length ? topics.map(one => render(one.topic)) : html`<${Empty}>${NO_TOPIC}<//>`;
   const actions = html`
     ${!description.data?.pausedByOperator && html`
       <${Action} label="Pause" title="Pause ${group}" run=${() => alter(group, { paused: 'true' }, [])}>
@@ -96,9 +119,11 @@ function Queue({ group, tab }) {
       <${Action} label="Resume" title="Resume ${group}" run=${() => alter(group, {}, ['paused'])}>
         <p>This continues the deliveries, even if the circuit breaker has paused them.</p>
       <//>`}
-    <${Purge} group=${group} partitions=${description.data?.partitions} />
-    <${ResetOffsets} action="reset-share-group" ...${description.data}>
+    <${Purge} group=${group} topics=${topics} />
+    <${ResetOffsets} action="reset-share-group" group=${group} topics=${topics.map(one => one.topic)}>
       <p>This discards pending retries and delivery counts. Dead letters stay.</p>
+      <${Warnings} of=${topics.filter(one => one.deletesFinishedRecords).map(({ topic }) =>
+        `The topic ${topic} deletes finished records, including those that a reset skips. They cannot be restored.`)} />
     <//>
     <${Action} label="Delete group" title="Delete share group ${group}" danger
       run=${() => change('delete-share-group', { group }).then(() => go(['queues']))}>
@@ -106,25 +131,34 @@ function Queue({ group, tab }) {
     <//>`;
   return html`
     <${Page} title=${group} parents=${[['Queues', 'queues']]} actions=${description.data && actions}>
-      ${loaded(description, data => {
-        const total = field => count(sum(data.partitions, one => one[field]));
-        const topics = [...new Set(data.partitions.map(one => one.topic))];
-        return html`
-          <${Facts} of=${{
-            'State': badge(stateOf(data)), 'Backlog': total('backlog'), 'Oldest message': oldestAge(data),
-            'In flight': total('leased'), 'Retrying': total('delayed'), 'Dead-lettered': total('deadLettered'),
-          }} />
-          <${Tabs} base=${['queues', group]}
-            names=${['progress', 'in-flight', 'dead-letters', 'settings']} current=${tab} />
-          ${tab === 'progress' && html`
-            <${ExpressionFailures} ...${data} /><${Backlogs} ...${data} /><${Progress} ...${data} />`}
-          ${tab === 'in-flight' && html`<${InFlight} group=${group} />`}
-          ${tab === 'dead-letters' && (topics.length
-            ? topics.map(topic => html`<${DeadLetters} key=${topic} group=${group} topic=${topic} />`)
-            : html`<${Empty}>The group has not read a topic yet.<//>`)}
-          ${tab === 'settings' && html`
-            <${Settings} of=${data.settings} save=${(settings, reset) => alter(group, settings, reset)} />`}`;
-      })}
+      ${loaded(description, data => html`
+        ${data.countsAreLowerBounds && html`
+          <p class="notice warning">A partition or a scheduler is unavailable, so the counts may be too low.</p>`}
+        <${Facts} of=${{
+          'State': badge(stateOf(data)),
+          'Visible': atLeast(data.counts.visible, data),
+          ...data.counts.blocked > 0 && { 'Of these, behind their key': count(data.counts.blocked) },
+          'In flight': count(data.counts.inFlight),
+          'Delayed': atLeast(data.counts.delayed, data),
+          'Oldest message': oldestAge(data),
+          [DEAD_LETTERED]: count(deadLetteredOf(data)),
+        }} />
+        <${Tabs} base=${['queues', group]} names=${TABS} current=${tab} />
+        ${tab === 'progress' && html`
+          <${ExpressionFailures} ...${data} /><${Backlogs} ...${data} /><${Progress} ...${data} />`}
+        ${tab === 'in-flight' && html`<${InFlight} group=${group} />`}
+        ${tab === 'delayed' && html`
+          ${data.counts.delayed > data.counts.scheduled && html`
+            <p class="notice">
+              Retries and other delayed messages that are already in a topic are listed
+              under <a href=${href(['queues', group, 'in-flight'])}>In flight</a>.
+            </p>`}
+          ${forEachTopic(topic => html`<${Scheduled} key=${topic} topic=${topic} title="Scheduled for ${topic}" />`)}`}
+        ${tab === 'dead-letters' && html`
+          <${DeadLetterSources} queue=${group} />
+          ${forEachTopic(topic => html`<${DeadLetters} key=${topic} group=${group} topic=${topic} />`)}`}
+        ${tab === 'settings' && html`
+          <${Settings} of=${data.settings} save=${(settings, reset) => alter(group, settings, reset)} />`}`)}
     <//>`;
 }
 
@@ -163,10 +197,11 @@ const Backlogs = ({ settings, levels, largestKeys, unscanned }) => html`
       ]} />
     <//>`}`;
 
-const Progress = ({ members, partitions }) => html`
+const Progress = ({ members, partitions, unreadPartitions }) => html`
   <${Card} title="Members">
-    <${Table} rows=${members} empty="No consumer is connected." columns=${[
+    <${Table} rows=${members} empty="No worker is connected." columns=${[
       ['Member', one => one.memberId],
+      ['Connection', one => one.polls ? 'Polls' : 'Session'],
       ['Client', one => one.clientId],
       ['Host', one => one.clientHost],
       ['Topics', one => one.topics],
@@ -174,13 +209,13 @@ const Progress = ({ members, partitions }) => html`
     ]} />
   <//>
   <${Card} title="Partitions">
-    <${Table} rows=${partitions} empty="The group has not read a topic yet." columns=${[
+    <${Table} rows=${[...partitions, ...unreadPartitions]} empty=${NO_TOPIC} columns=${[
       ['Partition', one => `${one.topic}-${one.partition}`, (_, one) => partitionLink(one)],
       ['Start offset', one => one.startOffset],
       ['Backlog', one => one.backlog, count],
       ['In flight', one => one.leased, count],
-      ['Retrying', one => one.delayed, count],
-      ['Dead-lettered', one => one.deadLettered, count],
+      ['Delayed', one => one.delayed, count],
+      [DEAD_LETTERED, one => one.deadLettered, count],
       ['Lost', one => one.lost, count],
     ]} />
   <//>`;
@@ -194,55 +229,7 @@ function InFlight({ group }) {
         ['Message', one => `${one.topic}-${one.partition} ${one.offset}`, (_, one) => traceLink(one)],
         ['State', one => one.state, badge],
         ['Deliveries', one => one.deliveryCount],
-        ['Details', one => sentence(one.summary)],
+        ['Details', one => summaryText(one.summary)],
       ]} />`)}
-    <//>`;
-}
-
-function DeadLetters({ group, topic }) {
-  const [pageToken, setPageToken] = useState('');
-  const [selected, select] = useState();
-  const list = useLoad(() => query('list-dead-letters', { group, topic, limit: 50, pageToken }), [pageToken], 5000);
-  const actions = html`
-    <${Action} label="Redrive all" run=${() => change('redrive-dead-letters', { group, topic })}>
-      <p>This delivers all dead letters from ${topic} again, to ${group} only.</p>
-    <//>
-    <${Action} label="Purge all" danger run=${() => change('purge-dead-letters', { group, topic })}>
-      <p>This discards the dead letters of ${group} from ${topic}. They can then no longer be redriven.</p>
-    <//>`;
-  return html`
-    <${Card} title="Dead letters from ${topic}" actions=${actions}>
-      ${loaded(list, ({ deadLetters, nextPageToken }) => html`
-        <${Table} rows=${deadLetters} id=${one => one.record.offset} empty="No dead letters." columns=${[
-          ['Time', one => time(one.record.timestampMillis)],
-          ['Original', one => `${one.originalPartition} ${one.originalOffset}`,
-            (_, one) => traceLink({ topic, partition: one.originalPartition, offset: one.originalOffset })],
-          ['Key', one => one.record.key, (key, one) => excerpt(inBase64(one.record), 'key')],
-          ['Retries', one => one.retryCount],
-          ['Reason', one => one.failureReason],
-          ['', one => html`<button onClick=${() => select(one)}>View</button>`],
-          ['', ({ partition, record: { offset } }) => html`
-            <${Action} label="Redrive" title="Redrive dead letter ${partition}:${offset}"
-              run=${() => change('redrive-dead-letter', { group, topic, partition, offset })}>
-              <p>This delivers the message again, to ${group} only. "Redrive all" then skips it.</p>
-            <//>`],
-        ]} />
-        ${(pageToken || nextPageToken) && html`
-          <div class="row end">
-            <button disabled=${!pageToken} onClick=${() => setPageToken('')}>First</button>
-            <button disabled=${!nextPageToken} onClick=${() => setPageToken(nextPageToken)}>Next</button>
-          </div>`}`)}
-      ${selected && html`
-        <${DeadLetter} topic=${topic} partition=${selected.partition} offset=${selected.record.offset}
-          onClose=${() => select()} />`}
-    <//>`;
-}
-
-function DeadLetter({ onClose, topic, partition, offset }) {
-  const letter = useLoad(() => query('get-dead-letter', { topic, partition, offset }), [], 0);
-  return html`
-    <${Dialog} title="Dead letter ${partition}:${offset}" onClose=${onClose}>
-      ${loaded(letter, ({ record }) => html`<${RecordView} record=${inBase64(record)} />`)}
-      <div class="row end"><${CloseButton}>Close<//></div>
     <//>`;
 }

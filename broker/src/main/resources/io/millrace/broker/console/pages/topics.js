@@ -1,15 +1,15 @@
 import { useRef, useState } from '../lib/hooks.js';
 import { change, get, query, reloadAll, useLoad } from '../api.js';
-import { bytes, count, duration, inBase64, parsePairs, plural, sum, time } from '../format.js';
+import { bytes, count, duration, parsePairs, plural, sum } from '../format.js';
 import { totalColumn, withTotals } from '../measure.js';
-import { RecordView } from '../record.js';
 import {
-  Action, badge, Card, Check, CloseButton, Dialog, Empty, Facts, Failure, Field, go, html, link, loaded, Page,
-  partitionLink, Settings, Table, Tabs, Warnings,
+  Action, badge, Card, Check, Facts, Failure, Field, go, html, link, loaded, Page, partitionLink, Settings, Table, Tabs,
+  Warnings,
 } from '../ui.js';
 import { Consumers } from './consumers.js';
 import { Messages, Produce } from './messages.js';
 import { Partition } from './partition.js';
+import { Scheduled } from './scheduled.js';
 import { isInternal } from './topology.js';
 
 const TABS = ['messages', 'partitions', 'consumers', 'scheduled', 'settings'];
@@ -112,7 +112,7 @@ function Topic({ name, tab, parameters }) {
             parameters=${parameters} />`}
         ${tab === 'partitions' && html`<${Partitions} topic=${topic} states=${partitions} />`}
         ${tab === 'consumers' && html`<${Consumers} topic=${name} />`}
-        ${tab === 'scheduled' && html`<${Scheduled} topic=${name} />`}
+        ${tab === 'scheduled' && html`<${Scheduled} topic=${name} title="Scheduled messages" />`}
         ${tab === 'settings' && html`<${TopicSettings} topic=${topic} />`}`)}
     <//>`;
 }
@@ -184,45 +184,4 @@ function Partitions({ topic: { name, partitions }, states }) {
         ] : [],
       ]} />
     <//>`;
-}
-
-function Scheduled({ topic }) {
-  const list = useLoad(() => get('topics', topic, 'scheduled'));
-  const [selected, select] = useState();
-  return html`
-    <${Card} title="Scheduled messages">${loaded(list, ({ messages, total }) => html`
-      ${total > messages.length
-      && html`<p class="muted">The first ${messages.length} of ${plural(total, 'message')}.</p>`}
-      <${Table} rows=${messages} id=${one => one.id}
-        empty="No delayed or half messages wait for this topic." columns=${[
-        ['Id', one => one.id],
-        ['State', one => one.state, badge],
-        ['Due', one => time(one.deliverAtMillis)],
-        ['Partition', one => one.partition],
-        ['Size', one => one.sizeBytes, bytes],
-        ['', ({ id }) => html`<button onClick=${() => select(id)}>View</button>`],
-        ['', ({ id }) => html`
-          <${Action} label="Cancel message" title="Cancel message ${id}" danger run=${() => cancel(id)}>
-            <p>The message will not be delivered, unless its delivery has already started.</p>
-          <//>`],
-      ]} />`)}
-      ${selected && html`<${ScheduledRecord} id=${selected} onClose=${() => select()} />`}
-    <//>`;
-}
-
-/** The record is loaded only on request, because it needs READ on the topic, and the list only DESCRIBE. */
-function ScheduledRecord({ id, onClose }) {
-  const message = useLoad(() => get('scheduled', id, 'record'), [id], 0);
-  return html`
-    <${Dialog} title="Scheduled message ${id}" onClose=${onClose}>
-      ${loaded(message, ({ record }) => record
-        ? html`<${RecordView} record=${inBase64(record)} />`
-        : html`<${Empty}>The message is no longer scheduled.<//>`)}
-      <div class="row end"><${CloseButton}>Close<//></div>
-    <//>`;
-}
-
-async function cancel(id) {
-  const { state } = await change('cancel-scheduled', { id });
-  if (state !== 'SCHEDULED_STATE_CANCELLED') throw new Error('It is too late to cancel this message.');
 }
