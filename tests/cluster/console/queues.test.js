@@ -49,7 +49,7 @@ async function seeLastingError(text, ofRow) {
   await click('Close');
 }
 
-test('an SQS queue that nobody has read shows its backlog, and says what a purge deletes', async () => {
+test('an SQS queue that no worker has read shows its backlog, and says what a purge deletes', async () => {
   urls[FAILED] = sqs('CreateQueue', { QueueName: FAILED }).QueueUrl;
   const [id] = send(FAILED, 'a', 'b', 'c', 'd');
   await open('queues').then(logInAsAdmin);
@@ -184,7 +184,7 @@ test('an action that fails after its dialog was closed keeps its error', async c
   await gone(page.getByRole('alert'));
 });
 
-test('a user who may not read a topic sees its delayed messages without keys', async context => {
+test('without the right to read a topic, its delayed messages have no keys', async context => {
   context.after(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
   await page.route('**/list-scheduled', route =>
     route.request().postDataJSON().includeKeys ? route.fulfill({ status: 403, json: {} }) : route.continue());
