@@ -47,6 +47,7 @@ exit /b %ERRORLEVEL%
 :broker
 set FLAGS="@%OPTIONS%\common.options" "@%OPTIONS%\broker.options"
 if "%MILLRACE_QUICKSTART_HEAP%"=="fixed" set FLAGS=%FLAGS% "@%OPTIONS%\fixed-heap.options"
+if not "%MILLRACE_QUICKSTART_HEAP%"=="fixed" set FLAGS=%FLAGS% -Xms64m
 if defined MILLRACE_CLASSPATH set "BROKER_PATH=%BROKER_PATH%;%MILLRACE_CLASSPATH%"
 rem Removes the words 'broker start'. SHIFT would also split -Dkey=value at the equals sign.
 set ARGUMENTS=%*

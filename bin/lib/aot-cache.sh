@@ -4,6 +4,8 @@
 
 # A JVM that cannot use its cache starts without it, which needs no warning.
 CACHE_LOG='-Xlog:aot*=off,cds*=off'
+# Java 25 would put machine code for one CPU into the AOT cache, and crash when it runs it on another (JDK-8388703).
+NO_MACHINE_CODE=-XX:-AOTAdapterCaching
 
 # Prints the path of the cache for this Java release, these options and these jars. Only the checksums identify a build,
 # because the jars of a distribution have a fixed date, and the other libraries have their version in their name.
@@ -17,7 +19,7 @@ cache_file() {
   echo "$CACHE_DIR/${sum%% *}-$1"
 }
 
-# Whether the cache exists, and no jar was written after it. The JVM would refuse it even if the content is the same.
+# Whether the cache exists, and is newer than all jars. The JVM refuses it after a jar was rewritten, even unchanged.
 # Usage: cache_is_fresh CACHE JAR LIB
 cache_is_fresh() {
   local jar
@@ -25,6 +27,11 @@ cache_is_fresh() {
   for jar in "$2" "$3"/*.jar; do
     [ ! "$jar" -nt "$1" ] || return 1
   done
+}
+
+caches_are_fresh() {
+  cache_is_fresh "$(cache_file broker.aot "$BROKER_JAR" "$BROKER_LIB")" "$BROKER_JAR" "$BROKER_LIB" &&
+    cache_is_fresh "$(cache_file cli.jsa "$CLI_JAR" "$CLI_LIB")" "$CLI_JAR" "$CLI_LIB"
 }
 
 # Sets CACHE_FLAGS to the options that use a cache. Fails if there is none, or if the user's options control class data
@@ -37,7 +44,7 @@ select_cache() {
   cache_is_fresh "$cache" "$2" "$3" || return 1
   # shellcheck disable=SC2034 # The caller uses it.
   case "$1" in
-    *.aot) CACHE_FLAGS=("-XX:AOTCache=$cache" "$CACHE_LOG") ;;
+    *.aot) CACHE_FLAGS=("-XX:AOTCache=$cache" "$NO_MACHINE_CODE" "$CACHE_LOG") ;;
     *) CACHE_FLAGS=("-XX:SharedArchiveFile=$cache" "$CACHE_LOG") ;;
   esac
 }

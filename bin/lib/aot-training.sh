@@ -24,13 +24,13 @@ define_training() {
   read_options cli
   CLI_JVM=("${java[@]}" "${OPTIONS[@]}" -XX:TieredStopAtLevel=1 -cp "$(class_path "$CLI_JAR" "$CLI_LIB")")
   CLI_CACHE="$(cache_file cli.jsa "$CLI_JAR" "$CLI_LIB")"
-  BROKER_JVM=("${java[@]}" "${BROKER_FLAGS[@]}" -cp "$(class_path "$BROKER_JAR" "$BROKER_LIB")")
+  BROKER_JVM=("${java[@]}" "${BROKER_FLAGS[@]}" "$NO_MACHINE_CODE" -cp "$(class_path "$BROKER_JAR" "$BROKER_LIB")")
   BROKER_CACHE="$(cache_file broker.aot "$BROKER_JAR" "$BROKER_LIB")"
 }
 
 # Whether both caches are fresh, and the JVM accepts them and their checksums.
 caches_are_usable() {
-  cache_is_fresh "$BROKER_CACHE" "$BROKER_JAR" "$BROKER_LIB" && cache_is_fresh "$CLI_CACHE" "$CLI_JAR" "$CLI_LIB" &&
+  caches_are_fresh &&
     "${BROKER_JVM[@]}" -XX:+VerifySharedSpaces -XX:AOTMode=on "-XX:AOTCache=$BROKER_CACHE" -version &&
     "${CLI_JVM[@]}" -XX:+VerifySharedSpaces -Xshare:on "-XX:SharedArchiveFile=$CLI_CACHE" -version
 } >/dev/null 2>&1
@@ -54,8 +54,29 @@ create_caches() {
   wait "$cli" && return "$status"
 }
 
+# Ends the JVMs of the training, and deletes its files.
+discard_training() {
+  kill -KILL -- "-$TRAINING_GROUP" || true
+  wait
+  rm -rf "$TRAINING_DIR" || rm -rf "$TRAINING_DIR" # A dying JVM can still create a file.
+} 2>/dev/null
+
+# Creates the caches in a process group of its own, so that a signal to this script can end all of its JVMs.
+train() {
+  # If memory runs out, Linux should kill the training and not a broker.
+  { echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null || true
+  TRAINING_DIR="$(mktemp -d "$(cd "$CACHE_DIR" && pwd)/training.XXXXXX")"
+  local log="$TRAINING_DIR/output"
+  set -m
+  { create_caches "$TRAINING_DIR" && rm -rf "$TRAINING_DIR"; } </dev/null >"$log" 2>&1 &
+  TRAINING_GROUP=$!
+  set +m
+  trap discard_training EXIT
+  wait "$TRAINING_GROUP" ||
+    die "cannot create the caches, so the broker and the CLI will start more slowly: $(tail -n 8 "$log")"
+}
+
 class_archives() {
-  local output
   case "$*" in
     "") ;;
     -h | --help) class_archives_usage && return 0 ;;
@@ -67,15 +88,13 @@ class_archives() {
   ! caches_are_usable || return 0
   { mkdir -p "$CACHE_DIR" && [ -w "$CACHE_DIR" ]; } 2>/dev/null ||
     die "$CACHE_DIR is not writable, so the broker and the CLI will start more slowly"
-  # Concurrent commands take turns, so that only the first does the work. Without 'flock', the last one does it.
+  # Concurrent commands take turns, so that only the first does the work. Without 'flock', as on macOS, a later command
+  # deletes the files of an earlier one, which then fails.
   if command -v flock >/dev/null; then
     exec 9>"$CACHE_DIR/lock" && flock 9
     ! caches_are_usable || return 0
   fi
-  echo "creating the caches with which the broker and the CLI start faster" >&2
+  echo "creating the caches with which the broker and the CLI start faster; this takes up to two minutes" >&2
   rm -rf "${CACHE_DIR:?}"/{*.aot,*.jsa,training.*} # also those of earlier builds and of killed attempts
-  TRAINING_DIR="$(mktemp -d "$(cd "$CACHE_DIR" && pwd)/training.XXXXXX")"
-  trap 'rm -rf "$TRAINING_DIR"' EXIT
-  output="$(create_caches "$TRAINING_DIR" 2>&1)" ||
-    die "cannot create the caches, so the broker and the CLI will start more slowly: $(echo "$output" | tail -n 8)"
+  train
 }

@@ -68,8 +68,10 @@ server_flags() {
   # With less than 2 GiB or one core, the JVM would choose the serial collector.
   # shellcheck disable=SC2207 # It prints one word or none.
   SERVER_FLAGS+=($(default_collector G1 "$(broker_java_options)"))
-  # The JVM refuses to start with a minimum above the initial size.
-  has_option '-Xms|-XX:(Initial|Min)HeapSize' "$(broker_java_options)" || SERVER_FLAGS+=(-XX:MinHeapSize=128m)
+  # The heap starts at 128 MiB. The JVM would refuse that minimum if the user's initial size or limit is lower.
+  local initial_size='-Xms|-XX:(Initial|Min)HeapSize'
+  local lower_limit='(-Xmx|MaxHeapSize=)([0-9]{1,2}|1[01][0-9]|12[0-7])[mM]'
+  has_option "$initial_size|$lower_limit" "$(broker_java_options)" || SERVER_FLAGS+=(-XX:MinHeapSize=128m)
   if [ "$1" = scaled ]; then SERVER_FLAGS+=("-XX:ErgoHeapSizeLimit=$(scaled_heap_mib)m"); fi
   if [ "$1" = fixed ]; then SERVER_FLAGS+=("${FIXED_HEAP_FLAGS[@]}"); fi
   if [ "$1" != shared ] && has_huge_pages; then

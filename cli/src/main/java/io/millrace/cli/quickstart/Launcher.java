@@ -37,18 +37,12 @@ record Launcher(Path home, String typedName) {
         return IS_WINDOWS ? childJvm(script) : script.toHandle();
     }
 
-    /** Shortens later starts and commands. Once per build, this takes up to two minutes of idle CPU time. */
-    void createClassArchives(Map<String, String> environment) {
-        if (IS_WINDOWS) {
-            return;
-        }
+    /** Like {@link #start}, but at the lowest CPU priority. Not available on Windows. */
+    ProcessHandle startAtLowPriority(Map<String, String> environment, Path output, String... arguments)
+            throws IOException {
         List<String> command = new ArrayList<>(List.of("nice", "-n", "19"));
-        command.addAll(command("class-archives"));
-        try {
-            spawn(command, environment, Redirect.DISCARD);
-        } catch (IOException e) {
-            // Everything works without the archives.
-        }
+        command.addAll(command(arguments));
+        return spawn(command, environment, Redirect.to(output.toFile())).toHandle();
     }
 
     private List<String> command(String... arguments) {

@@ -24,14 +24,19 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The brokers and the demo of one data directory. Windows has no SIGTERM, so a stop kills them there. That is safe,
- * because acknowledged records are on disk.
+ * The background processes of one data directory: the brokers, the demo and the training of the AOT cache. Windows has
+ * no SIGTERM, so a stop kills them there. That is safe, because acknowledged records are on disk.
  */
 final class Processes {
     /** A broker first transfers leadership, and exits after {@code millrace.shutdown-timeout} at the latest. */
     private static final Duration BROKER_STOP_TIMEOUT = Duration.ofSeconds(35);
 
-    private static final Duration DEMO_STOP_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration HELPER_STOP_TIMEOUT = Duration.ofSeconds(10);
+
+    private static final String TRAINING_NOTICE = """
+            'millrace class-archives' now runs once in the background, so that later starts and commands are faster.
+            It takes a few minutes of idle CPU time and 1 GiB of memory. 'quickstart stop' also ends it.""";
+
     /** Only the C1 compiler. Its default code cache would be too small for a broker. */
     private static final String QUICK_COMPILER_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
@@ -108,17 +113,30 @@ final class Processes {
         }
     }
 
-    /** Stops the demo first, so that it can leave its groups. */
-    void stop() throws IOException, InterruptedException {
-        PidFile demo = directory.demoPidFile();
-        if (demo.process().isPresent()) {
-            demo.process().ifPresent(ProcessHandle::destroy);
-            if (!awaitExit(demo, DEMO_STOP_TIMEOUT)) {
-                kill(demo);
-            }
-            out.println("demo stopped");
+    /**
+     * Runs {@code millrace class-archives} in the background, unless it is still running. It exits at once if the caches
+     * are up to date. Otherwise it runs a training cluster, so the user gets a notice.
+     */
+    void startTraining(Map<String, String> environment) {
+        PidFile pidFile = directory.trainingPidFile();
+        if (PlatformFiles.IS_WINDOWS || pidFile.process().isPresent()) {
+            return;
         }
-        demo.delete();
+        try {
+            pidFile.write(launcher.startAtLowPriority(environment, directory.trainingLog(), "class-archives"));
+            if (environment.containsKey("MILLRACE_QUICKSTART_CACHES_MISSING")) {
+                out.println();
+                out.println(TRAINING_NOTICE);
+            }
+        } catch (IOException e) {
+            out.println("cannot run 'millrace class-archives', so later starts will not be faster: " + e.getMessage());
+        }
+    }
+
+    /** Stops the demo before the brokers, so that it can leave its groups. */
+    void stop() throws IOException, InterruptedException {
+        stopHelper("class-archives", directory.trainingPidFile());
+        stopHelper("demo", directory.demoPidFile());
 
         // Stop all brokers at once. Otherwise the last ones would hold useless elections.
         List<Integer> running = directory.runningIds();
@@ -135,6 +153,17 @@ final class Processes {
             directory.pidFile(id).delete();
         }
         out.println(running.isEmpty() ? "nothing is running" : "the data is kept in " + directory.root());
+    }
+
+    private void stopHelper(String name, PidFile pidFile) throws IOException, InterruptedException {
+        if (pidFile.process().isPresent()) {
+            pidFile.process().ifPresent(ProcessHandle::destroy);
+            if (!awaitExit(pidFile, HELPER_STOP_TIMEOUT)) {
+                kill(pidFile);
+            }
+            out.println(name + " stopped");
+        }
+        pidFile.delete();
     }
 
     private static void kill(PidFile pidFile) {

@@ -134,7 +134,7 @@ final class Quickstart {
         Shell shell = PlatformFiles.IS_WINDOWS ? Shell.CMD : Shell.POSIX;
         NextSteps.of(plan, shell, launcher.typedName(), isDefaultCluster(), isDefaultDirectory)
                 .forEach(out::println);
-        launcher.createClassArchives(console.environment());
+        processes.startTraining(console.environment());
     }
 
     void stop() throws IOException, InterruptedException {
@@ -162,6 +162,11 @@ final class Quickstart {
                 .demoPidFile()
                 .process()
                 .ifPresent(demo -> out.println("demo: process " + demo.pid() + ", log " + directory.demoLog()));
+        directory
+                .trainingPidFile()
+                .process()
+                .ifPresent(training ->
+                        out.println("class-archives: process " + training.pid() + ", log " + directory.trainingLog()));
         return !pids.isEmpty() && waitReady(pids, "--once") && pids.size() == directory.brokers();
     }
 

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -87,6 +88,20 @@ class ProcessesTest {
         assertThat(stop()).startsWith("demo stopped", "broker 1 stopped");
         Files.writeString(directory.demoPidFile().path(), pid);
         assertThat(stop()).containsExactly("nothing is running");
+    }
+
+    @Test
+    void trainingIsAnnouncedStartsOnceAndStopsWithTheBrokers() throws Exception {
+        start(1);
+        Map<String, String> environment = new HashMap<>(System.getenv());
+        environment.put("MILLRACE_QUICKSTART_CACHES_MISSING", "1");
+        processes.startTraining(environment);
+        ProcessHandle training = directory.trainingPidFile().process().orElseThrow();
+        processes.startTraining(environment);
+        assertThat(output.toString(UTF_8)).containsOnlyOnce("in the background");
+
+        assertThat(stop()).startsWith("class-archives stopped", "broker 1 stopped");
+        training.onExit().join();
     }
 
     @Test

@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -17,7 +18,10 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Tag("slow")
 class AotCacheTest {
-    /** The script prints its arguments, and writes the cache that it should create. With FAIL, it then fails. */
+    /**
+     * The script prints its arguments, and writes the cache that it should create. With FAIL, it then fails. If the pipe
+     * {@code started} exists, it holds that open until it is killed.
+     */
     private static final String INSTALL = """
             mkdir -p app/lib jdk/bin
             cp -R "$CHECKOUT/bin" app
@@ -27,6 +31,7 @@ class AotCacheTest {
             cat >jdk/bin/java <<'END'
             #!/usr/bin/env bash
             echo "$@"
+            if [ -p started ]; then exec sleep 600 >started; fi
             [[ $* =~ AOTMode=create|Xshare:dump ]] || exit 0
             for word; do [[ ! $word =~ AOTCache=|SharedArchiveFile= ]] || echo cache >"${word#*=}"; done
             [ -z "${FAIL:-}" ]
@@ -75,6 +80,21 @@ class AotCacheTest {
                 .contains("cannot create the caches")
                 .doesNotContainPattern("(?m)^cache/")
                 .doesNotContainPattern("-broker.aot|-cli.jsa");
+    }
+
+    @Test
+    @Timeout(60)
+    void signalEndsTheTrainingAndDeletesItsFiles() throws Exception {
+        String script = """
+                mkfifo started
+                millrace class-archives 2>/dev/null &
+                exec 3<started
+                kill $!
+                wait $! 2>/dev/null || true
+                cat <&3 # returns when the training has exited
+                find cache -mindepth 3 ! -name lock
+                """;
+        assertThat(shell(script)).doesNotContain("cache/");
     }
 
     @Test

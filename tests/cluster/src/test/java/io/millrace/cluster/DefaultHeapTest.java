@@ -26,6 +26,7 @@ class DefaultHeapTest {
         "scaled, 16, 64g -Xmx3g, 3072",
         "scaled, 2, 8g -XX:MinHeapSize=2g, 2048",
         "scaled, 2, 8g -XX:InitialHeapSize=2g, 2048",
+        "scaled, 2, 8g -Xmx96m, 96",
         "shared, 16, 64g, 1024"
     })
     void heapGrowsWithTheCoresUpToAQuarterOfTheMemory(String kind, int cores, String memory, long heapMib)

@@ -59,6 +59,15 @@ public record QuickstartDirectory(Path root) {
         return root.resolve("demo.log");
     }
 
+    /** Returns the pid file of {@code millrace class-archives}, which runs in the background after a start. */
+    public PidFile trainingPidFile() {
+        return new PidFile(root.resolve("class-archives.pid"));
+    }
+
+    public Path trainingLog() {
+        return root.resolve("class-archives.log");
+    }
+
     public Path consumedFile() {
         return root.resolve("consumed.txt");
     }

@@ -57,7 +57,9 @@ public final class KafkaCluster implements ServerCluster {
         this.version = version;
         this.home = home;
         this.jars = home.resolve("tests/benchmarks/target/kafka-" + version);
-        this.classArchive = home.resolve("tests/benchmarks/target/kafka-" + version + ".jsa");
+        // The JVM silently ignores an archive of another Java release, or one that was created with other options.
+        int jvm = List.of(Runtime.version().toString(), JavaCommand.of()).hashCode();
+        this.classArchive = home.resolve("tests/benchmarks/target/kafka-%s-%08x.jsa".formatted(version, jvm));
         this.directory = directory;
         this.basePort = basePort;
     }
