@@ -34,6 +34,13 @@ caches_are_fresh() {
     cache_is_fresh "$(cache_file cli.jsa "$CLI_JAR" "$CLI_LIB")" "$CLI_JAR" "$CLI_LIB"
 }
 
+# Whether this user can write to the directory of the caches, or create it.
+can_write_caches() {
+  local directory="$CACHE_DIR"
+  while [ ! -e "$directory" ]; do directory="$(dirname "$directory")"; done
+  [ -d "$directory" ] && [ -w "$directory" ]
+}
+
 # Sets CACHE_FLAGS to the options that use a cache. Fails if there is none, or if the user's options control class data
 # sharing, with which the JVM would refuse to start.
 # Usage: select_cache NAME JAR LIB USER_OPTIONS

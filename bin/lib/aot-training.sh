@@ -86,8 +86,8 @@ class_archives() {
   build_if_needed
   define_training
   ! caches_are_usable || return 0
-  { mkdir -p "$CACHE_DIR" && [ -w "$CACHE_DIR" ]; } 2>/dev/null ||
-    die "$CACHE_DIR is not writable, so the broker and the CLI will start more slowly"
+  can_write_caches || die "$CACHE_DIR is not writable, so the broker and the CLI will start more slowly"
+  mkdir -p "$CACHE_DIR"
   # Concurrent commands take turns, so that only the first does the work. Without 'flock', as on macOS, a later command
   # deletes the files of an earlier one, which then fails.
   if command -v flock >/dev/null; then

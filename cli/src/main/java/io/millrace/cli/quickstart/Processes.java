@@ -114,8 +114,8 @@ final class Processes {
     }
 
     /**
-     * Runs {@code millrace class-archives} in the background, unless it is still running. It exits at once if the caches
-     * are up to date. Otherwise it runs a training cluster, so the user gets a notice.
+     * Runs {@code millrace class-archives} in the background, unless it is still running. It exits at once if the
+     * caches are up to date. Otherwise it runs a training cluster, so the user gets a notice.
      */
     void startTraining(Map<String, String> environment) {
         PidFile pidFile = directory.trainingPidFile();

@@ -19,8 +19,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("slow")
 class AotCacheTest {
     /**
-     * The script prints its arguments, and writes the cache that it should create. With FAIL, it then fails. If the pipe
-     * {@code started} exists, it holds that open until it is killed.
+     * The script prints its arguments, and writes the cache that it should create. With FAIL, it then fails. If the
+     * pipe {@code started} exists, it holds that open until it is killed.
      */
     private static final String INSTALL = """
             mkdir -p app/lib jdk/bin
