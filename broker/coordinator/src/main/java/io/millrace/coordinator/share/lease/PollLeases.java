@@ -1,5 +1,6 @@
 package io.millrace.coordinator.share.lease;
 
+import io.millrace.controller.metadata.FeatureRange;
 import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.ShareCommand.LeaseAction;
 import io.millrace.coordinator.format.StoredDelivery;
@@ -100,11 +101,17 @@ final class PollLeases {
                 && (count == 0 || count >= range.delivery().getCount());
         boolean applies = switch (action.getAction()) {
             case LOST -> true;
-            case ACKNOWLEDGE -> context.fifoQueue(state.name).isEmpty();
+            case ACKNOWLEDGE -> acceptsLateAcknowledgements();
             case RENEW -> action.getIsPolled() && count <= range.delivery().getCount() && mayResume(range, offset);
             default -> false;
         };
         return applies && (isLatest || appliesToLaterPoll(action, range.delivery())) ? range : null;
+    }
+
+    /** A FIFO queue refuses them from feature level 7. A broker of 4.0.0 would report that refusal as a success. */
+    private boolean acceptsLateAcknowledgements() {
+        return context.featureLevel() < FeatureRange.RELEASE_5_LEVEL
+                || context.fifoQueue(state.name).isEmpty();
     }
 
     /** A resumed lease has the limits of a new one. A redriven copy of the message may hold its offset. */

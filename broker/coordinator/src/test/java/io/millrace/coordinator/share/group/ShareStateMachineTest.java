@@ -6,6 +6,7 @@ import static io.millrace.coordinator.share.protocol.ShareMessages.reply;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.common.collect.Maps;
 import io.millrace.common.memory.MemoryPool;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -148,7 +149,7 @@ class ShareStateMachineTest {
         assertThat(describe("g").getExpressionAuthors().getBySettingMap()).isEqualTo(Map.of("filter", eve));
     }
 
-    private static ClusterMetadata metadataAtLevel(int featureLevel) {
+    private static ClusterMetadata metadataAtLevel(int featureLevel, TopicMetadata... topics) {
         ClusterMetadata empty = ClusterMetadata.EMPTY;
         return new ClusterMetadata(
                 empty.clusterId(),
@@ -156,7 +157,7 @@ class ShareStateMachineTest {
                 empty.controllerId(),
                 empty.brokers(),
                 empty.draining(),
-                empty.topics(),
+                new TreeMap<>(Maps.uniqueIndex(List.of(topics), TopicMetadata::name)),
                 empty.brokerSettings(),
                 false,
                 empty.quorum(),
@@ -1865,6 +1866,28 @@ class ShareStateMachineTest {
         assertThat(send(pollCommand("c", 1)).getAcquired().getIsAtLeaseLimit()).isTrue();
     }
 
+    /** A broker of release 4.0.0 would report the refusal to its client as a successful deletion. */
+    @ParameterizedTest
+    @CsvSource({"6, 0", "7, 1"})
+    void fifoQueueRefusesALateAcknowledgementOnlyFromFeatureLevel7(int featureLevel, int refused) {
+        String queue = "jobs.fifo";
+        var metadata = new TopicMetadata(queue, 5, new UUID(0, 5), 1, List.of(List.of(1)));
+        collect(machine.metadataChanged(metadataAtLevel(featureLevel, metadata), now));
+        produce(1, 1);
+        send(pollCommand("starter", 0).setGroup(queue));
+        ShareCommand.Builder poll = pollCommand("a", 1).setGroup(queue);
+        poll.getAcquireBuilder().getPollBuilder().setLeaseMillis(1_000);
+        assertThat(offsetsOf(send(poll).getAcquired())).containsExactly(0L);
+        advance(1_000);
+
+        var late = ShareCommands.leaseAction(PARTITION, List.of(0L), Action.ACKNOWLEDGE)
+                .setIsPolled(true)
+                .setDeliveryCount(1);
+        ShareReply reply = send(ShareCommands.settle(queue, "a", late));
+
+        assertThat(reply.getSettled().getNotLeased(0).getOffsetsCount()).isEqualTo(refused);
+    }
+
     /** Polls for one message, always as the member a. */
     private List<Long> attempt(long requestId) {
         ShareCommand.Builder command = pollCommand("a", 1);
@@ -2164,7 +2187,7 @@ class ShareStateMachineTest {
         } else {
             var failed = failures.stream().filter(it -> it.offset() >= from).toList();
             send(new ShareResult.Scanned(
-                    "g", scan.id(), source.subList(from, to), to, logStart, failed, hasMessageGroups));
+                    scan.group(), scan.id(), source.subList(from, to), to, logStart, failed, hasMessageGroups));
         }
     }
 }
