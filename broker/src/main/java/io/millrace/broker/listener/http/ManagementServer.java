@@ -252,10 +252,12 @@ public final class ManagementServer implements Http1Handler {
 
     private CompletionStage<Http1Response> route(Http1Call call) {
         Http1Request request = call.request();
+        boolean isSqs = SqsEndpoint.matches(request);
+        boolean mayChange = isSqs || !request.method().equals(HttpMethod.GET); // SQS also sends messages with GET.
         // The client may have timed out while the request was queued, and would then repeat the change.
-        if (!call.connection().isOpen() && !request.method().equals(HttpMethod.GET)) {
+        if (mayChange && !call.connection().isOpen()) {
             throw HttpException.malformed("the client has closed the connection; keep it open until the response");
-        } else if (SqsEndpoint.matches(request)) {
+        } else if (isSqs) {
             return sqs.apply(call);
         }
         CompletionStage<Http1Response> response = ConsoleFiles.matches(request)

@@ -40,6 +40,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
@@ -103,6 +104,11 @@ class ManagementServerTest {
 
     private static ManagementServer newServer(
             RequestBudget requests, ManagementServer.Route api, ManagementServer.Route sqs) {
+        return newServer(requests, api, sqs, ForkJoinPool.commonPool());
+    }
+
+    private static ManagementServer newServer(
+            RequestBudget requests, ManagementServer.Route api, ManagementServer.Route sqs, Executor dispatcher) {
         return new ManagementServer(
                 api,
                 sqs,
@@ -110,7 +116,7 @@ class ManagementServerTest {
                 Authenticator.DISABLED,
                 new BrowserSessions("test", () -> 0),
                 requests,
-                ForkJoinPool.commonPool());
+                dispatcher);
     }
 
     private static int bind(
@@ -219,6 +225,29 @@ class ManagementServerTest {
     void sqsGetRequestNeedsAKnownHost() throws IOException {
         assertThat(status(PORT, get("/?Action=ListQueues", "localhost"))).isEqualTo(200);
         assertThat(status(PORT, get("/?Action=ListQueues", "evil.example"))).isEqualTo(403);
+    }
+
+    /** The client has timed out and sends the message again. */
+    @Test
+    void queuedSqsGetRequestDoesNotRunAfterItsClientHasGone() throws IOException {
+        List<Runnable> queued = new CopyOnWriteArrayList<>();
+        List<Http1Call> calls = new CopyOnWriteArrayList<>();
+        ManagementServer.Route route = call -> {
+            calls.add(call);
+            return accept(call);
+        };
+        var server = newServer(budget(1 << 20), route, route, queued::add);
+        int port = bind(server, connections(100, 1 << 20), LONG, Optional.empty());
+        try (Socket client = send(port, get("/ready", "localhost") + get("/?Action=SendMessage", "localhost"))) {
+            Await.until("the request is queued", () -> !queued.isEmpty());
+            Http1Call probe = calls.getFirst();
+            client.shutdownOutput();
+            Await.until("the input has ended", () -> !probe.connection().isOpen());
+
+            queued.getFirst().run();
+
+            assertThat(calls).containsExactly(probe);
+        }
     }
 
     @Test
