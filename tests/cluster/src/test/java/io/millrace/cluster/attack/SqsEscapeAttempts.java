@@ -1,5 +1,6 @@
 package io.millrace.cluster.attack;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -7,6 +8,7 @@ import io.millrace.cluster.ProcessCluster;
 import io.millrace.testing.Await;
 import java.io.IOException;
 import java.net.http.HttpResponse;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -56,9 +58,11 @@ final class SqsEscapeAttempts {
 
     private void assertEveryActionIsDenied(String handle) {
         Session session = eve.session(0).set("queue", PRIVATE_QUEUE).set("ReceiptHandle", handle);
+        String task = "{\"taskId\":\"1\",\"sourceArn\":\"" + ARN_PREFIX + PRIVATE_QUEUE + "\"}";
+        String taskRule = "TaskHandle = " + Base64.getEncoder().encodeToString(task.getBytes(UTF_8));
         for (Call call : eve.calls()) {
             if (call instanceof SqsCall sqs && !sqs.action().equals("ListQueues")) {
-                assertThat(session.send(call.name(), "QueueName, QueueUrl = {queue}")
+                assertThat(session.send(call.name(), "QueueName, QueueUrl = {queue}", taskRule)
                                 .refusal())
                         .as(call.name() + " on bob's queue")
                         .hasValueSatisfying(error -> assertThat(error).startsWith("AccessDenied"));
@@ -94,6 +98,11 @@ final class SqsEscapeAttempts {
                     .as(call + " with bob's queue for dead letters")
                     .hasValueSatisfying(error -> assertThat(error).startsWith("AccessDenied"));
         }
+        assertThat(eve.session(0)
+                        .send("sqs/StartMessageMoveTask", "DestinationArn = " + ARN_PREFIX + PRIVATE_QUEUE)
+                        .refusal())
+                .as("a move task with bob's queue as its destination")
+                .hasValueSatisfying(error -> assertThat(error).startsWith("AccessDenied"));
     }
 
     /** Eve opens more long polls than the HTTP port has connections. Bob's earlier poll must still get its message. */
