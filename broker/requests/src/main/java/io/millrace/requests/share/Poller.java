@@ -18,6 +18,7 @@ import io.millrace.requests.request.RequestContext;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.UUID;
@@ -64,6 +65,7 @@ final class Poller {
     private final Executor executor;
     private final String host;
     private final PollOrigin origin;
+    private final Optional<UUID> memberIdOfAttempt;
     private final long untilMillis;
     private final CompletableFuture<PollResult> result = new CompletableFuture<>();
 
@@ -87,6 +89,10 @@ final class Poller {
         this.memory = memory;
         this.host = caller.host();
         this.origin = PollOrigin.of(host, caller.connection().remoteAddress().getPort());
+        // A coordinator of release 4.0.0 would let the abandoned attempt return the leases that its repetition has got.
+        this.memberIdOfAttempt = request.attemptId()
+                .filter(_ -> backend.topics().metadata().featureLevel() >= FeatureRange.RELEASE_5_LEVEL)
+                .map(id -> UUID.nameUUIDFromBytes(id.getBytes(StandardCharsets.UTF_8)));
         this.executor = Tenant.current().on(backend.executor());
         long waitMillis = caller.timeoutMillis().isPresent()
                 ? Math.min(request.waitMillis(), backend.timeouts().timeoutMillis(caller))
@@ -111,8 +117,9 @@ final class Poller {
 
     /** @param endOffsets if not empty, the acquisition waits only until the group has scanned up to them */
     private void acquire(Map<Integer, Long> endOffsets) {
-        var member = new ShareSubscriber(
-                request.group(), nextMemberId().toString(), caller.clientId(), List.of(request.topic()), 0, true);
+        String memberId = memberIdOfAttempt.orElseGet(UUID::randomUUID).toString();
+        var member =
+                new ShareSubscriber(request.group(), memberId, caller.clientId(), List.of(request.topic()), 0, true);
         long waitMillis = endOffsets.isEmpty()
                 ? Math.max(0, Math.min(remainingMillis(), LeaseManager.WAIT_MILLIS_MAX))
                 : LeaseManager.WAIT_MILLIS_MAX;
@@ -128,14 +135,6 @@ final class Poller {
                     return true;
                 })
                 .exceptionally(result::completeExceptionally);
-    }
-
-    /** A coordinator of release 4.0.0 would let the abandoned attempt return the leases that its repetition has got. */
-    private UUID nextMemberId() {
-        return request.attemptId()
-                .filter(_ -> backend.topics().metadata().featureLevel() >= FeatureRange.RELEASE_5_LEVEL)
-                .map(id -> UUID.nameUUIDFromBytes(id.getBytes(StandardCharsets.UTF_8)))
-                .orElseGet(UUID::randomUUID);
     }
 
     private CompletionStage<List<Delivery>> send(

@@ -14,7 +14,7 @@ final class MessageText {
 
     private MessageText() {}
 
-    /** Returns whether a text can be the id of a message group, of a duplicate or of an attempt to receive. */
+    /** Returns whether a text can be a {@code MessageGroupId}, a {@code MessageDeduplicationId} or a message id. */
     static boolean isToken(String text) {
         return TOKEN.matcher(text).matches();
     }

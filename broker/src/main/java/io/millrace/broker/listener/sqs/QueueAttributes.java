@@ -75,8 +75,11 @@ final class QueueAttributes {
 
     static final int RETENTION_SECONDS_MAX = 14 * 24 * 60 * 60;
 
-    /** The attributes that change no behavior, and their settings. A queue that has not set one matches any value. */
-    private static final Map<String, String> WITHOUT_EFFECT = Map.of(
+    /**
+     * The attributes that are only reported, and their settings. Release 4.0.0 did not store them, so CreateQueue
+     * accepts any value for an existing queue that has none.
+     */
+    private static final Map<String, String> ONLY_REPORTED = Map.of(
             THROUGHPUT_LIMIT, SqsQueue.THROUGHPUT_LIMIT,
             KMS_REUSE, SqsQueue.KMS_REUSE_SECONDS,
             MANAGED_ENCRYPTION, SqsQueue.MANAGED_ENCRYPTION);
@@ -140,7 +143,7 @@ final class QueueAttributes {
     /** Throws unless the requested attributes fit each other, and those that the queue keeps. */
     void checkChangeOf(SqsQueue existing) {
         require(
-                existing.partitions() == 1 || !SqsQueue.QUEUE_SCOPE.equals(values.get(DEDUPLICATION_SCOPE)),
+                existing.allowsQueueScope() || !SqsQueue.QUEUE_SCOPE.equals(values.get(DEDUPLICATION_SCOPE)),
                 DEDUPLICATION_SCOPE,
                 SqsQueue.QUEUE_SCOPE,
                 "the queue has several partitions, and each of them compares only its own ids");
@@ -173,7 +176,7 @@ final class QueueAttributes {
         values.forEach((name, value) -> {
             String actual = definition.getOrDefault(name, "");
             boolean matchesAny =
-                    WITHOUT_EFFECT.containsKey(name) && !existing.settings().containsKey(WITHOUT_EFFECT.get(name));
+                    ONLY_REPORTED.containsKey(name) && !existing.settings().containsKey(ONLY_REPORTED.get(name));
             if (isCompared.test(name) && !matchesAny && !meaningOf(actual).equals(meaningOf(value))) {
                 throw SqsError.QUEUE_NAME_EXISTS.exception("The queue '" + queue + "' already exists, and its " + name
                         + " is '" + actual + "' instead of '" + value + "'. Change it with SetQueueAttributes.");
@@ -320,11 +323,6 @@ final class QueueAttributes {
                 name,
                 value,
                 "that needs feature level 7; upgrade all brokers, and run 'millrace cluster features upgrade'");
-    }
-
-    /** SQS reports a fault in this policy as one of a parameter, not of an attribute. */
-    static SqsException invalidPolicy(String reason) {
-        return SqsParameters.invalid("The RedrivePolicy is invalid: " + reason + ".");
     }
 
     private void requireFifo(String name) {

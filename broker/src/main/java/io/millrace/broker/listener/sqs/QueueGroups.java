@@ -58,13 +58,12 @@ final class QueueGroups {
         return queues.current(name, call)
                 .exceptionallyCompose(thrown -> CompletableFuture.failedFuture(
                         isMissingQueue(thrown)
-                                ? QueueAttributes.invalidPolicy("the dead-letter queue '" + name + "' does not exist")
+                                ? RedrivePolicy.invalid("the dead-letter queue '" + name + "' does not exist")
                                 : thrown))
                 .thenAccept(target -> {
                     if (!Boolean.parseBoolean(target.settings().get(QueueAttributes.ACCEPTS_DEAD_LETTERS))) {
-                        throw QueueAttributes.invalidPolicy(
-                                "the topic '" + name + "' does not accept dead letters; set "
-                                        + QueueAttributes.ACCEPTS_DEAD_LETTERS + "=true on it");
+                        throw RedrivePolicy.invalid("the topic '" + name + "' does not accept dead letters; set "
+                                + QueueAttributes.ACCEPTS_DEAD_LETTERS + "=true on it");
                     }
                 });
     }

@@ -33,8 +33,9 @@ record RedrivePolicy(String targetArn, int receiveCount) {
         return new RedrivePolicy(arn, count);
     }
 
-    private static SqsException invalid(String reason) {
-        return QueueAttributes.invalidPolicy(reason);
+    /** SQS reports a fault in this policy as one of a parameter, not of an attribute. */
+    static SqsException invalid(String reason) {
+        return SqsParameters.invalid("The " + NAME + " is invalid: " + reason + ".");
     }
 
     /** Returns the name of the dead-letter queue. */

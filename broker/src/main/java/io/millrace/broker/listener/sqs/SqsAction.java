@@ -8,7 +8,8 @@ import java.util.function.BiFunction;
 /**
  * An action of SQS with its handler.
  *
- * @param isChange whether {@code http.read-only} forbids it
+ * @param isChange whether it changes a queue or its messages. {@code http.read-only} forbids such an action, and in a
+ *     GET request it needs a signature.
  * @param requestType a record; see {@link SqsJson}
  * @param handler returns the response record, or {@link #NO_RESULT}. It must not block. It may throw or fail with an
  *     {@link SqsException}, or with an error of the request layer.
@@ -19,7 +20,7 @@ record SqsAction<Q>(
     /** The response of an action that returns nothing. */
     static final Map<String, String> NO_RESULT = Map.of();
 
-    /** Creates an action that changes nothing. */
+    /** Creates an action that changes nothing. Like any action, it is served in both protocols. */
     static <Q> SqsAction<Q> query(String name, Class<Q> type, BiFunction<Q, SqsCall, CompletionStage<?>> handler) {
         return new SqsAction<>(name, false, type, handler);
     }

@@ -91,13 +91,18 @@ record SqsQueue(String name, long topicId, int partitions, Map<String, String> s
         return FifoTopics.deduplicates(name, settings);
     }
 
-    /**
-     * Returns whether the queue has the {@code DeduplicationScope} {@code messageGroup}. Each partition has its own
-     * window, so several partitions cannot compare the ids of the whole queue.
-     */
+    /** Returns whether the queue has the {@code DeduplicationScope} {@code messageGroup}. */
     boolean deduplicatesByGroup() {
-        return GROUP_SCOPE.equals(settings.get(DEDUPLICATION_SCOPE))
-                || (partitions > 1 && featureLevel >= FeatureRange.RELEASE_5_LEVEL);
+        return GROUP_SCOPE.equals(settings.get(DEDUPLICATION_SCOPE)) || !allowsQueueScope();
+    }
+
+    /**
+     * Returns whether the queue can have the {@code DeduplicationScope} {@code queue}. Each partition has its own
+     * window, so several partitions cannot compare the ids of the whole queue. Below feature level 7, there is no other
+     * scope.
+     */
+    boolean allowsQueueScope() {
+        return partitions == 1 || featureLevel < FeatureRange.RELEASE_5_LEVEL;
     }
 
     /** Returns whether the queue's delay is applied by its share group, instead of the scheduler. */

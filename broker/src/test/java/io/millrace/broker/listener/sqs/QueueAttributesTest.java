@@ -132,6 +132,16 @@ class QueueAttributesTest {
     }
 
     @Test
+    void earlierFeatureLevelAcceptsTheScopeThatAQueueWithSeveralPartitionsReports() {
+        featureLevel = 6;
+        partitions = 2;
+
+        set("DeduplicationScope", "queue");
+
+        assertThat(get()).containsEntry("DeduplicationScope", "queue");
+    }
+
+    @Test
     void earlierFeatureLevelStoresNoNewSettingAndRefusesWhatNeedsOne() {
         featureLevel = 6;
 
