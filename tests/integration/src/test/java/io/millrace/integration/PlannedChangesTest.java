@@ -55,16 +55,18 @@ class PlannedChangesTest {
         }
     }
 
-    /** The broker has workers and leads partitions of each queue. It is the coordinator of one of them. */
+    /** The broker has workers and leads partitions of each queue. It is the coordinator of at least two of them. */
     @Order(2)
     @Test
     void gracefulStopNeitherHidesNorRepeatsAJob() throws Exception {
         try (var kafka = new QueueWorkload(cluster, client, Protocol.KAFKA, "stopped-kafka");
                 var java = new QueueWorkload(cluster, client, Protocol.JAVA, "stopped-java");
+                var handlers = new QueueWorkload(cluster, client, Protocol.JAVA_HANDLER, "stopped-handlers");
                 var sqs = new QueueWorkload(cluster, client, Protocol.SQS, "stopped-sqs")) {
-            List<QueueWorkload> queues = List.of(kafka, java, sqs);
+            List<QueueWorkload> queues = List.of(kafka, java, handlers, sqs);
             moveCoordinator(kafka, STOPPED);
             moveCoordinator(sqs, STOPPED % 3 + 1);
+            moveCoordinator(handlers, STOPPED);
             queues.forEach(QueueWorkload::awaitProgress);
 
             cluster.stopBroker(STOPPED);

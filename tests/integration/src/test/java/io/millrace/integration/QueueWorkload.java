@@ -44,6 +44,8 @@ final class QueueWorkload implements AutoCloseable {
     enum Protocol {
         KAFKA(500),
         JAVA(100),
+        /** The jobs come one at a time, so that the acknowledgements of the handlers linger at the coordinator. */
+        JAVA_HANDLER(1),
         /** The backlog is short, so that the workers often wait in long polls. */
         SQS(3);
 
@@ -74,6 +76,7 @@ final class QueueWorkload implements AutoCloseable {
     private final AtomicInteger sent = new AtomicInteger();
     private final Set<String> seen = ConcurrentHashMap.newKeySet();
     private final Queue<String> faults = new ConcurrentLinkedQueue<>();
+    private final CompletableFuture<Void> closing = new CompletableFuture<>();
     private volatile boolean isProducing = true;
     private volatile boolean isWorking = true;
 
@@ -91,6 +94,7 @@ final class QueueWorkload implements AutoCloseable {
             Callable<Void> worker = switch (protocol) {
                 case KAFKA -> this::workWithKafka;
                 case JAVA -> this::workWithJava;
+                case JAVA_HANDLER -> this::workWithJavaHandler;
                 case SQS -> () -> workWithSqs(firstBroker);
             };
             workers.add(threads.submit(worker));
@@ -172,6 +176,18 @@ final class QueueWorkload implements AutoCloseable {
         return null;
     }
 
+    private Void workWithJavaHandler() {
+        try (QueueConsumer consumer = client.queue(name, name)) {
+            var _ = consumer.processAsync(job -> run(job.record().value().toUtf8(), job.deliveryCount()))
+                    .exceptionally(failure -> {
+                        faults.add("a consumer failed: " + failure);
+                        return null;
+                    });
+            closing.join();
+        }
+        return null;
+    }
+
     private Void workWithSqs(int firstBroker) throws InterruptedException {
         for (int turn = firstBroker; isWorking; turn++) {
             Matcher message = SQS_MESSAGE.matcher(callSqs(
@@ -212,6 +228,7 @@ final class QueueWorkload implements AutoCloseable {
     public void close() {
         isProducing = false;
         isWorking = false;
+        closing.complete(null);
         if (protocol == Protocol.SQS) {
             workers.forEach(worker -> worker.cancel(true));
         }
