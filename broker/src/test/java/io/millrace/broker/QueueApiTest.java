@@ -141,6 +141,29 @@ class QueueApiTest extends SingleBrokerTestBase {
     }
 
     @Test
+    void streamReportsASpareRetryAtItsStartAndAfterAChange() throws Exception {
+        Worker first = new Worker(topic, "");
+        assertThat(first.spareRetries.take()).isTrue();
+
+        assertThat(hasSpareRetry("1", /* isolated= */ true)).isTrue();
+        assertThat(hasSpareRetry("unlimited", /* isolated= */ false)).isTrue();
+        assertThat(hasSpareRetry("15", /* isolated= */ false)).isFalse();
+        assertThat(hasSpareRetry("0", /* isolated= */ true)).isFalse();
+
+        assertThat(first.spareRetries.take()).isFalse();
+    }
+
+    /** Changes the group, and returns what a new stream reports. */
+    private boolean hasSpareRetry(String retriesMax, boolean isolated) throws InterruptedException {
+        queues.alterShareGroup(AlterShareGroupRequest.newBuilder()
+                .setGroup(topic)
+                .putSettings("max.retries", retriesMax)
+                .putSettings("last.retry.isolated", Boolean.toString(isolated))
+                .build());
+        return new Worker(topic, "").spareRetries.take();
+    }
+
+    @Test
     void leasesMayStartAndEndInsideTheBatchesOfALongScan() throws Exception {
         List<String> expected = new ArrayList<>();
         for (int batch = 0; batch < 5; batch++) {
@@ -637,6 +660,7 @@ class QueueApiTest extends SingleBrokerTestBase {
     private final class Worker implements StreamObserver<ReceiveResponse> {
         private final BlockingQueue<String> received = new LinkedBlockingQueue<>();
         private final BlockingQueue<SettlementResult> results = new LinkedBlockingQueue<>();
+        private final BlockingQueue<Boolean> spareRetries = new LinkedBlockingQueue<>();
         private final CompletableFuture<Status> end = new CompletableFuture<>();
         private final StreamObserver<ReceiveRequest> requests;
         private volatile long lastLeaseId;
@@ -707,6 +731,9 @@ class QueueApiTest extends SingleBrokerTestBase {
         @Override
         public void onNext(ReceiveResponse response) {
             results.addAll(response.getResultsList());
+            if (response.hasHasSpareRetry()) {
+                spareRetries.add(response.getHasSpareRetry());
+            }
             for (LeasedMessages leased : response.getMessagesList()) {
                 lastLeaseId = leased.getLeaseId();
                 for (int i = 0; i < leased.getRecordsCount(); i++) {

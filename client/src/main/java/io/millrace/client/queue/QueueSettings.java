@@ -7,11 +7,13 @@ import java.time.Duration;
  * The settings of one {@link QueueConsumer}. Ordering, leases and retries are settings of the group. Immutable.
  *
  * @param workers the number of handler threads; at least 1. Default: 1
- * @param prefetch the maximum number of messages to fetch before the application asks for them; at least 0. Within this
- *     limit, the consumer prefetches what the application processes in 100 ms, or in four round trips if that is longer.
- *     An urgent message cannot overtake prefetched messages, and after a crash, each of them has used a retry. The queue
- *     consumers of a client share 16 MiB equally, plus up to four messages each. After another consumer opens, the
- *     earlier ones can exceed their share until they have processed their prefetched messages. Default: 4,000
+ * @param prefetch the maximum number of messages to fetch before the application asks for them, or -1 to let the
+ *     consumer choose. It then chooses 4,000, or 0 if the group has no retry to spare: if {@code max.retries} is 0, or
+ *     is limited and {@code last.retry.isolated} is false. Within this limit, the consumer prefetches what the
+ *     application processes in 100 ms, or in four round trips if that is longer. An urgent message cannot overtake
+ *     prefetched messages, and after a crash, each of them has used a retry. The queue consumers of a client share
+ *     16 MiB equally, plus up to four messages each. After another consumer opens, the earlier ones can exceed their
+ *     share until they have processed their prefetched messages. Default: -1
  * @param inFlightMax the maximum number of leased messages; at least 1. A message counts until the broker confirms that
  *     it is settled. Default: 1,000
  * @param processingTimeout how long the application may hold a message; positive. The consumer renews the lease for
@@ -30,9 +32,12 @@ public record QueueSettings(
         Duration processingTimeout,
         Duration shutdownTimeout,
         boolean keyRuns) {
+    /** The value of {@link #prefetch} that lets the consumer choose a limit that is safe for its group. */
+    public static final int AUTOMATIC_PREFETCH = -1;
+
     /** The default settings. */
     public static final QueueSettings DEFAULT =
-            new QueueSettings(1, 4000, 1000, Duration.ofMinutes(5), Duration.ofSeconds(30), false);
+            new QueueSettings(1, AUTOMATIC_PREFETCH, 1000, Duration.ofMinutes(5), Duration.ofSeconds(30), false);
 
     /**
      * Creates validated settings.
@@ -47,7 +52,7 @@ public record QueueSettings(
      */
     public QueueSettings {
         require(workers >= 1, "workers", workers, "be at least 1");
-        require(prefetch >= 0, "prefetch", prefetch, "not be negative");
+        require(prefetch >= AUTOMATIC_PREFETCH, "prefetch", prefetch, "be at least 0, or -1 for an automatic limit");
         require(inFlightMax >= 1, "inFlightMax", inFlightMax, "be at least 1");
         require(processingTimeout.compareTo(Duration.ZERO) > 0, "processingTimeout", processingTimeout, "be positive");
         require(!shutdownTimeout.isNegative(), "shutdownTimeout", shutdownTimeout, "not be negative");

@@ -142,6 +142,12 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
         /** Whether the settlements in flight may be waiting for the group's next commit. */
         private boolean isLingering;
 
+        /** The value in the latest reply to a heartbeat. */
+        private boolean hasSpareRetry;
+
+        /** The value that the client has, from the first response on. */
+        private boolean sentHasSpareRetry;
+
         private boolean keepsLeases;
         private boolean heartbeatInFlight;
         private long ticks;
@@ -325,11 +331,17 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
             }
             Optional<AcquisitionWindow.Slot> acquired = window.poll(/* inOrder= */ !isOverdue);
             isOverdue &= window.hasUnsent();
-            if (phase != Phase.JOINED && acquired.isEmpty() && !settlements.hasResults()) {
+            boolean reportsGroup =
+                    phase == Phase.JOINED || (phase == Phase.ACTIVE && hasSpareRetry != sentHasSpareRetry);
+            if (!reportsGroup && acquired.isEmpty() && !settlements.hasResults()) {
                 return;
             }
 
             ReceiveResponse.Builder response = ReceiveResponse.newBuilder().addAllResults(settlements.takeResults());
+            if (reportsGroup) {
+                response.setHasSpareRetry(hasSpareRetry);
+                sentHasSpareRetry = hasSpareRetry;
+            }
             if (phase == Phase.JOINED) {
                 response.setSubscribed(QueueSubscribed.newBuilder().setMemberId(member.memberId()));
                 phase = Phase.ACTIVE;
@@ -387,7 +399,9 @@ final class ReceiveStage extends GraphStage<FlowShape<ReceiveRequest, ReceiveRes
                         shares.requireAnyTopic(member, caller);
                         return shares.heartbeat(member, caller);
                     },
-                    ready -> {
+                    joined -> {
+                        boolean ready = joined.getReady();
+                        hasSpareRetry = joined.getHasSpareRetry();
                         heartbeatInFlight = false;
                         nextHeartbeatTick = ticks + (ready ? HEARTBEAT_TICKS : 1);
                         lastHeartbeatTick = ticks;

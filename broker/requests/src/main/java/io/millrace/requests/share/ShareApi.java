@@ -112,11 +112,9 @@ public final class ShareApi {
      * Joins a group or stays in it, and creates the group if necessary. Topics that do not exist are ignored. Fails
      * with {@code GROUP_FULL}, {@code TOO_MANY_GROUPS}, {@code POLICY_VIOLATION} if the group exceeds a fair share, or
      * {@code INVALID_REQUEST} if it would have too many partitions.
-     *
-     * @return whether the group's start offsets are fixed, so that it receives all later records
      */
-    public CompletionStage<Boolean> heartbeat(ShareSubscriber member, RequestContext caller) {
-        return join(member, Optional.empty(), caller).thenApply(ShareReply.Joined::getReady);
+    public CompletionStage<ShareReply.Joined> heartbeat(ShareSubscriber member, RequestContext caller) {
+        return join(member, Optional.empty(), caller);
     }
 
     /** Like {@link #heartbeat}, but a new group gets Kafka's defaults. Returns the heartbeat interval in ms. */

@@ -570,11 +570,13 @@ public final class DefaultQueueConsumer implements QueueConsumer {
         int allowed = Math.clamp(settings.inFlightMax() - leased.size(), 0, CREDITS_MAX);
         // After an empty poll, the application may pause, so this is the last chance to fill the prefetch.
         long awaited = isUnserved && prefetch.reserve() > 0 ? wanted : demanded - buffered.size();
+        // While the latest request waits, its unfilled part is already in the demand.
+        long accepted = demanded > 0 ? wanted : wanted + unfilled;
         return new ReceiveWindow.Need(
                 mayGrow,
                 Math.clamp(awaited, 0, allowed),
                 Math.clamp(wanted, 0, allowed),
-                Math.clamp(wanted + unfilled, 0, allowed));
+                Math.clamp(accepted, 0, allowed));
     }
 
     private void tick() {
@@ -623,13 +625,17 @@ public final class DefaultQueueConsumer implements QueueConsumer {
 
     private final class StreamEvents implements QueueConnection.Listener {
         @Override
-        public void onConnected() {
+        public void onConnected(ReceiveResponse firstResponse) {
+            prefetch.setHasSpareRetry(firstResponse.getHasSpareRetry());
             completions.add(() -> ready.complete(null));
             scheduleFlush();
         }
 
         @Override
         public void onResponse(ReceiveResponse response) {
+            if (response.hasHasSpareRetry()) {
+                prefetch.setHasSpareRetry(response.getHasSpareRetry());
+            }
             for (SettlementResult result : response.getResultsList()) {
                 settlements.onResult(result).ifPresent(nanos -> prefetch.onRoundTrip(nanos, nanoTime()));
             }

@@ -1,5 +1,6 @@
 package io.millrace.client.internal.queue;
 
+import io.millrace.client.queue.QueueSettings;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.TimeUnit;
@@ -20,6 +21,8 @@ import java.util.concurrent.TimeUnit;
  * application that stops asking counts as slow, because it loses only a round trip if its messages return to the group.
  */
 final class PrefetchSizer {
+    private static final int AUTOMATIC_SIZE_MAX = 4_000;
+
     /** A credit can wait for the broker's previous request, and then for its own commit and the read of the payload. */
     private static final int HORIZON_ROUND_TRIPS = 4;
 
@@ -46,7 +49,8 @@ final class PrefetchSizer {
     /** Messages that the application has taken together, at a point in busy time. */
     private record Batch(long takenAtNanos, long messages) {}
 
-    private final int sizeMax;
+    /** The value of {@link QueueSettings#prefetch}. */
+    private final int setting;
 
     private final boolean acceptsKeyRuns;
 
@@ -62,7 +66,8 @@ final class PrefetchSizer {
     private long updatedAtNanos;
     private double busyFraction = 1;
 
-    private int reserve;
+    private boolean hasSpareRetry;
+    private int polledMessages;
     private boolean isPaused;
 
     /** When the latest pause has ended or will end at the latest, in real time. */
@@ -72,12 +77,17 @@ final class PrefetchSizer {
     private long lastRoundTripNanos;
     private long roundTripDueAtNanos;
 
-    PrefetchSizer(int sizeMax, boolean acceptsKeyRuns, long nowNanos) {
-        this.sizeMax = sizeMax;
+    PrefetchSizer(int setting, boolean acceptsKeyRuns, long nowNanos) {
+        this.setting = setting;
         this.acceptsKeyRuns = acceptsKeyRuns;
         this.pauseEndNanos = nowNanos;
         this.updatedAtNanos = nowNanos;
         this.roundTripDueAtNanos = nowNanos;
+    }
+
+    /** Sets whether the prefetched messages would survive a crash, instead of becoming dead letters. */
+    void setHasSpareRetry(boolean hasSpareRetry) {
+        this.hasSpareRetry = hasSpareRetry;
     }
 
     /** Sets how many messages the application holds, and how many of its requests wait, from now on. */
@@ -94,7 +104,7 @@ final class PrefetchSizer {
     void onPaused(long nowNanos) {
         advance(nowNanos);
         busyFraction = 1;
-        if (!isPaused && reserve > 0) {
+        if (!isPaused && reserve() > 0) {
             pauseEndNanos = nowNanos + PAUSE_NANOS_MAX;
         }
         isPaused = true;
@@ -111,7 +121,7 @@ final class PrefetchSizer {
      * @param polledMessages how many it asks for with a timeout of zero, or 0 if it waits
      */
     void onRequest(int polledMessages) {
-        reserve = Math.min(sizeMax, polledMessages);
+        this.polledMessages = polledMessages;
         Batch batch = inProgress.poll();
         if (batch == null) {
             return;
@@ -140,17 +150,26 @@ final class PrefetchSizer {
     /** Returns how many messages the consumer should have, or have requested, beyond the application's requests. */
     int size(long nowNanos) {
         advance(nowNanos);
+        int reserve = reserve();
         if (processed.isEmpty()) {
             return reserve;
         }
         long observedNanos = Math.max(1, busyNanos - processed.getFirst().takenAtNanos());
         int growthMax = acceptsKeyRuns || reserve > 0 ? FAST_GROWTH : 1;
-        return Math.clamp(processedMessages * Math.clamp(horizonNanos / observedNanos, 1, growthMax), reserve, sizeMax);
+        long size = processedMessages * Math.clamp(horizonNanos / observedNanos, 1, growthMax);
+        return Math.clamp(size, reserve, sizeMax());
+    }
+
+    private int sizeMax() {
+        if (setting != QueueSettings.AUTOMATIC_PREFETCH) {
+            return setting;
+        }
+        return hasSpareRetry ? AUTOMATIC_SIZE_MAX : 0;
     }
 
     /** Returns how many messages stay prefetched for the next poll, however slow the application is. */
     int reserve() {
-        return reserve;
+        return Math.min(sizeMax(), polledMessages);
     }
 
     /** Returns whether a prefetched message should return to its group. Its wait is real time since the last pause. */

@@ -38,7 +38,7 @@ final class QueueConnection {
     }
 
     interface Listener {
-        void onConnected();
+        void onConnected(ReceiveResponse firstResponse);
 
         void onResponse(ReceiveResponse response);
 
@@ -133,7 +133,7 @@ final class QueueConnection {
             stream = opened;
             memberId = opened.firstResponse().getSubscribed().getMemberId();
             LOG.info("Client {} is connected to share group {} as member {}", settings.clientId(), group, memberId);
-            listener.onConnected();
+            listener.onConnected(opened.firstResponse());
             endMove();
             considerMove(opened.firstResponse());
             Futures.onComplete(opened.ended(), done -> onCompleted(), this::onEnded);

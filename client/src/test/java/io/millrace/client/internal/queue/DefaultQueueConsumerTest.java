@@ -741,6 +741,7 @@ class DefaultQueueConsumerTest {
         public ReceiveResponse firstResponse() {
             return ReceiveResponse.newBuilder()
                     .setSubscribed(QueueSubscribed.newBuilder().setMemberId("member"))
+                    .setHasSpareRetry(true)
                     .build();
         }
 

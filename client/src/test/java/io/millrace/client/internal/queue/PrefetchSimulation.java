@@ -51,6 +51,7 @@ final class PrefetchSimulation implements Timers {
     private final Random random;
     private final Duration roundTrip;
     private final QueueSettings settings;
+    private final ReceiveResponse firstResponse;
     private final Broker broker = new Broker();
     private final QueueConsumer consumer;
     private long nowNanos;
@@ -58,6 +59,12 @@ final class PrefetchSimulation implements Timers {
     private long backlog;
 
     PrefetchSimulation(long seed, QueueSettings settings, Duration job, Duration roundTrip) {
+        this(seed, settings, job, roundTrip, spareRetry(true));
+    }
+
+    PrefetchSimulation(
+            long seed, QueueSettings settings, Duration job, Duration roundTrip, ReceiveResponse firstResponse) {
+        this.firstResponse = firstResponse;
         this.random = new Random(seed);
         this.settings = settings;
         this.job = job;
@@ -146,6 +153,14 @@ final class PrefetchSimulation implements Timers {
 
     private void process(QueueMessage message, Runnable next) {
         finishAfter(vary(job), List.of(message), next);
+    }
+
+    static ReceiveResponse spareRetry(boolean hasSpareRetry) {
+        return ReceiveResponse.newBuilder().setHasSpareRetry(hasSpareRetry).build();
+    }
+
+    void respond(ReceiveResponse response) {
+        broker.responses.accept(response);
     }
 
     void produce(long messages) {
@@ -238,7 +253,7 @@ final class PrefetchSimulation implements Timers {
 
         @Override
         public ReceiveResponse firstResponse() {
-            return ReceiveResponse.getDefaultInstance();
+            return firstResponse;
         }
 
         @Override

@@ -1,11 +1,13 @@
 package io.millrace.client.internal.queue;
 
+import static io.millrace.client.internal.queue.PrefetchSimulation.spareRetry;
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.eventbus.EventBus;
 import io.millrace.client.queue.QueueSettings;
+import io.millrace.protocol.v1.ReceiveResponse;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -150,6 +152,58 @@ class PrefetchSimulationTest {
 
         simulation.produce(500);
         assertThat(simulation.runFor(ofMillis(30))).isEqualTo(500);
+    }
+
+    @Test
+    void handlersPrefetchNothingWithoutASpareRetry() {
+        assertThat(heldMax(QueueSettings.DEFAULT, spareRetry(false))).isOne();
+        assertThat(heldMax(BUS, spareRetry(false))).isEqualTo(BUS.workers());
+    }
+
+    @Test
+    void streamPrefetchesNothingWithoutASpareRetry() {
+        var simulation = new PrefetchSimulation(1, QueueSettings.DEFAULT, ofMillis(1), ROUND_TRIP, spareRetry(false));
+        simulation.startStream(1).produce(BACKLOG);
+
+        assertThat(simulation.runFor(ofMillis(500))).isPositive();
+        assertThat(simulation.heldMax).isOne();
+    }
+
+    @Test
+    void brokerThatDoesNotReportASpareRetryGetsNoPrefetch() {
+        assertThat(heldMax(QueueSettings.DEFAULT, ReceiveResponse.getDefaultInstance()))
+                .isOne();
+    }
+
+    @Test
+    void explicitPrefetchNeedsNoSpareRetry() {
+        assertThat(heldMax(QueueSettings.DEFAULT.withPrefetch(20), spareRetry(false)))
+                .isEqualTo(21);
+    }
+
+    private static long heldMax(QueueSettings settings, ReceiveResponse firstResponse) {
+        var simulation = new PrefetchSimulation(1, settings, ofMillis(1), ROUND_TRIP, firstResponse).startWorkers();
+        simulation.produce(BACKLOG);
+        simulation.runFor(ofMillis(500));
+        return simulation.heldMax;
+    }
+
+    @Test
+    void idleConsumerFollowsChangesOfTheSpareRetry() {
+        var simulation = new PrefetchSimulation(1, QueueSettings.DEFAULT, ofMillis(1), ROUND_TRIP).startWorkers();
+        simulation.produce(300);
+        assertThat(simulation.runFor(ofSeconds(1))).isEqualTo(300);
+
+        simulation.respond(spareRetry(false));
+        simulation.runFor(ROUND_TRIP);
+        simulation.heldMax = 0;
+        simulation.produce(BACKLOG);
+        simulation.runFor(ofMillis(500));
+        assertThat(simulation.heldMax).isOne();
+
+        simulation.respond(spareRetry(true));
+        simulation.runFor(ofMillis(500));
+        assertThat(simulation.heldMax).isGreaterThan(50);
     }
 
     @ParameterizedTest

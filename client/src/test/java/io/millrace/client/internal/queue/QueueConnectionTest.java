@@ -77,7 +77,7 @@ class QueueConnectionTest implements QueueConnection.Connector, QueueConnection.
     }
 
     @Override
-    public void onConnected() {
+    public void onConnected(ReceiveResponse firstResponse) {
         events.add("connected");
     }
 

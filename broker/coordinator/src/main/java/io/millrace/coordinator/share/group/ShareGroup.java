@@ -354,9 +354,11 @@ final class ShareGroup {
     }
 
     private ShareReply joined(boolean ready) {
-        var joined = ShareReply.Joined.newBuilder().setReady(ready);
-        return reply().setJoined(joined.setHeartbeatMillis(state.settings().heartbeatMillis()))
-                .build();
+        var joined = ShareReply.Joined.newBuilder()
+                .setReady(ready)
+                .setHeartbeatMillis(state.settings().heartbeatMillis())
+                .setHasSpareRetry(state.settings().hasSpareRetry());
+        return reply().setJoined(joined).build();
     }
 
     /**

@@ -428,6 +428,14 @@ public record ShareSettings(
                 && attemptsOf(delivery) + ahead > Math.max(1, retriesMax);
     }
 
+    /**
+     * Returns whether a message survives the crashes of consumers that have only prefetched it. Without isolation, it
+     * can be prefetched behind the same bad message in each of its attempts.
+     */
+    public boolean hasSpareRetry() {
+        return retriesMax == Integer.MAX_VALUE || (retriesMax > 0 && isolatesLastAttempt);
+    }
+
     /** Returns the number of a message's deliveries that count towards {@code max.retries}. */
     public static int attemptsOf(StoredDelivery delivery) {
         return delivery.getCount() - delivery.getPostponements();
