@@ -12,6 +12,7 @@ import io.millrace.coordinator.share.ReaderLookup;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.transaction.TransactionCoordinatorClient;
 import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.coordinator.transfer.TargetRules;
 import io.millrace.node.capacity.CapacityRegistry;
 import io.millrace.node.capacity.Owner;
 import io.millrace.node.capacity.PerOwner;
@@ -301,6 +302,7 @@ public record Apis(
                         backend.topics()::metadata, backend.gateway().as(owner), backend.controllerClient()),
                 backend.reader(),
                 backend.schemaResolver(),
+                topic -> TargetRules.of(topic, live.get().messageBytesMax(), settings.requestBytesMax()),
                 leaders,
                 backend.quotas().fetch(),
                 timeouts,

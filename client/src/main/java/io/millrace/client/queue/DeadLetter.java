@@ -11,6 +11,17 @@ import io.millrace.client.consumer.ConsumerRecord;
  * @param originalOffset the offset in the original topic
  * @param reason why the last delivery failed
  * @param retries the number of deliveries after the first
+ * @param deliveryCount how many times a consumer has received it, without postponed deliveries; 0 if it has failed
+ *     before its first delivery, for example in a filter
+ * @param lastConsumer the consumer of the last delivery, such as {@code mailer at 10.0.0.7 as User:ann}, or empty if
+ *     it is not known
  */
 public record DeadLetter(
-        ConsumerRecord record, String group, int originalPartition, long originalOffset, String reason, int retries) {}
+        ConsumerRecord record,
+        String group,
+        int originalPartition,
+        long originalOffset,
+        String reason,
+        int retries,
+        int deliveryCount,
+        String lastConsumer) {}

@@ -118,8 +118,8 @@ class ExtremeRecordsTest {
         assertSame("route", read(source, "routed", count), records);
         assertContent("scheduler", read(source, "delayed", count), 0, records);
         assertContent("queue", rejectAll("in", count), 0, records);
-        assertContent("dead letters", rejectAll("in.dlq", count), 6, records);
-        assertContent("their dead letters", read(source, "in.dlq.dlq", count), 12, records);
+        assertContent("dead letters", rejectAll("in.dlq", count), 8, records);
+        assertContent("their dead letters", read(source, "in.dlq.dlq", count), 16, records);
         source.queueAdmin().redriveDeadLetters("in", "in");
         assertContent("redrive", rejectAll("in", count), 0, records);
         assertContent("undecided", read(source, "undecided.dlq", count), 6, records);

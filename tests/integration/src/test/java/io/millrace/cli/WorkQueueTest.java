@@ -185,6 +185,8 @@ class WorkQueueTest {
         DeadLetter letter = awaitDeadLetter("hung", "hung");
         assertThat(letter.reason()).contains("processingTimeout");
         assertThat(letter.retries()).isEqualTo(1);
+        assertThat(letter.deliveryCount()).isEqualTo(2);
+        assertThat(letter.lastConsumer()).contains("127.0.0.1");
         assertThat(running).isNotDone();
     }
 

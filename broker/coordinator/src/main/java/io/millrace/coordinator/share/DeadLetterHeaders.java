@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +40,7 @@ public record DeadLetterHeaders(
     private static final String TOPIC = "dlq.original.topic";
     private static final String KAFKA_PREFIX = "__dlq.errors.";
     private static final String FIRST_PREFIX = "__dlq.first.";
+    private static final String SOURCE_UUID = "__dlq.topic.uuid";
     private static final String RENAMED_PREFIX = "__dlq.original.";
     private static final List<String> NAMES = List.of(
             "dlq.consumer.group",
@@ -151,6 +153,13 @@ public record DeadLetterHeaders(
                         Objects.requireNonNullElse(header.value(), Bytes.EMPTY).toUtf8());
     }
 
+    /** Returns false if a letter is known to be from another topic, which may have had the same name. */
+    public static boolean mayBeFrom(StoredRecord letter, TopicMetadata topic) {
+        return lastText(letter.headers(), SOURCE_UUID)
+                .map(topic.uuid().toString()::equals)
+                .orElse(true);
+    }
+
     /** Returns whether a letter in a named topic has any part of its message. */
     public static boolean hasCopy(StoredRecord letter) {
         return letter.key() != null
@@ -194,7 +203,8 @@ public record DeadLetterHeaders(
      * @param copiesHeaders whether the original headers come first, without those of an earlier failure
      * @param timestampMillis {@link RecordBatch#NO_TIMESTAMP} for the time of the write
      */
-    StoredRecord inKafkaFormat(@Nullable StoredRecord original, boolean copiesHeaders, long timestampMillis) {
+    StoredRecord inKafkaFormat(
+            UUID topicUuid, @Nullable StoredRecord original, boolean copiesHeaders, long timestampMillis) {
         String message = reason.equals("rejected")
                 ? "Offset rejected by client."
                 : reason.endsWith("with no retries left") ? "Offset delivery count exceeded the threshold." : reason;
@@ -203,9 +213,13 @@ public record DeadLetterHeaders(
         List<Header> headers = new ArrayList<>(original != null && copiesHeaders ? original.headers() : List.of());
         keepFirstPosition(headers);
         headers.removeIf(header -> header.key().startsWith(KAFKA_PREFIX)
+                || header.key().equals(SOURCE_UUID)
                 || DELIVERY_NAMES.stream().anyMatch(name -> header.key().equals("__" + name)));
         if (copiesHeaders) { // Otherwise, the record has exactly the headers that it has in Kafka.
             addDeliveries(headers, "__");
+            if (deliveries.isPresent()) { // Both are added from feature level 7.
+                headers.add(new Header(SOURCE_UUID, Bytes.utf8(topicUuid.toString())));
+            }
         }
         for (int i = 0; i < names.size(); i++) {
             headers.add(new Header(

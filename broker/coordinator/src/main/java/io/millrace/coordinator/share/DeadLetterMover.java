@@ -2,6 +2,8 @@ package io.millrace.coordinator.share;
 
 import io.millrace.common.net.ClientText;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.coordinator.schema.SchemaResolver;
+import io.millrace.coordinator.schema.SchemaRules;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.SelectedLetter;
 import io.millrace.coordinator.share.protocol.ShareEffect;
@@ -42,12 +44,19 @@ final class DeadLetterMover {
 
     private final TopicResolver topics;
     private final PartitionReader reader;
+    private final SchemaResolver schemas;
     private final InternalProducer producer;
     private final BackgroundAccess access;
 
-    DeadLetterMover(TopicResolver topics, PartitionReader reader, InternalProducer producer, BackgroundAccess access) {
+    DeadLetterMover(
+            TopicResolver topics,
+            PartitionReader reader,
+            SchemaResolver schemas,
+            InternalProducer producer,
+            BackgroundAccess access) {
         this.topics = topics;
         this.reader = reader;
+        this.schemas = schemas;
         this.producer = producer;
         this.access = access;
     }
@@ -55,7 +64,8 @@ final class DeadLetterMover {
     CompletionStage<ShareResult> select(ShareEffect.SelectLetters effect) {
         String name = effect.task().getDeadLetterTopic();
         TopicMetadata queue = topics.find(effect.partition().topicId()).orElse(null);
-        Optional<String> denial = access.denial(effect.runAs(), Operation.READ, name);
+        Optional<String> denial = access.denial(effect.runAs(), Operation.READ, name)
+                .or(() -> access.denialOnGroup(effect.runAs(), Operation.READ, effect.group()));
         if (queue == null || denial.isPresent()) {
             return CompletableFuture.completedFuture(new ShareResult.SelectionRefused(
                     effect.group(), effect.id(), denial.orElse("topic " + name + " was deleted")));
@@ -68,18 +78,39 @@ final class DeadLetterMover {
                                 effect.recordsMax(),
                                 READ_BYTES,
                                 READ_WAIT_MILLIS,
-                                read -> select(effect, queue, read)));
+                                read -> onRead(effect, queue, read)))
+                .thenCompose(selected -> selected);
     }
 
-    private ShareResult select(ShareEffect.SelectLetters effect, TopicMetadata queue, ReadResult read) {
+    private CompletionStage<ShareResult> onRead(
+            ShareEffect.SelectLetters effect, TopicMetadata queue, ReadResult read) {
         access.quotas().fetch().charge(effect.runAs().principal(), read.sizeBytesBelow(read.nextOffset()));
-        var routes = new DeadLetterRoutes(
-                access.metadata().get(), effect.task(), topic -> access.denial(effect.runAs(), Operation.WRITE, topic));
-        List<SelectedLetter> letters = read.records().stream()
-                .flatMap(record -> routes.select(queue, effect.partition().partition(), record).stream())
-                .toList();
-        return new ShareResult.LettersSelected(
-                effect.group(), effect.id(), letters, read.nextOffset(), read.logStartOffset());
+        return schemas.run(
+                access.payer(effect.runAs()),
+                () -> READ_BYTES + read.heapBytes(),
+                lookup -> select(effect, queue, read, new SchemaRules(lookup)));
+    }
+
+    private ShareResult select(
+            ShareEffect.SelectLetters effect, TopicMetadata queue, ReadResult read, SchemaRules validation) {
+        var selector = new DeadLetterSelector(
+                access.metadata().get(),
+                effect.task(),
+                topic -> access.denial(effect.runAs(), Operation.WRITE, topic),
+                producer::rules,
+                validation);
+        List<SelectedLetter> letters = new ArrayList<>();
+        long nextOffset = read.nextOffset();
+        for (StoredRecord record : read.records()) {
+            Optional<SelectedLetter> letter =
+                    selector.select(queue, effect.partition().partition(), record);
+            if (validation.isExhausted() && !letters.isEmpty()) {
+                nextOffset = record.offset(); // The next step validates this letter with new limits.
+                break;
+            }
+            letter.ifPresent(letters::add);
+        }
+        return new ShareResult.LettersSelected(effect.group(), effect.id(), letters, nextOffset, read.logStartOffset());
     }
 
     CompletionStage<ShareResult> move(ShareEffect.MoveLetters effect) {

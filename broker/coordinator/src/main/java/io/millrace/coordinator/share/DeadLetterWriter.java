@@ -103,7 +103,7 @@ final class DeadLetterWriter {
                         .thenApply(this::requireStorage)
                         .thenCompose(target -> reader.as(access.payer(effect.runAs()))
                                 .read(messages, 2 * WriteId.BATCH_BYTES_MAX, OptionalLong.empty())
-                                .thenCompose(records -> append(effect, source.name(), target, records)));
+                                .thenCompose(records -> append(effect, source, target, records)));
         return lost.thenApply(locations -> new ShareResult.DeadLettersWritten(effect.group(), effect.id(), locations));
     }
 
@@ -146,9 +146,10 @@ final class DeadLetterWriter {
     /** Returns the messages whose records no longer exist. */
     private CompletionStage<Set<MessageLocation>> append(
             ShareEffect.WriteDeadLetters effect,
-            String topic,
+            TopicMetadata source,
             PartitionKey target,
             List<MessageReader.Outcome> records) {
+        String topic = source.name();
         List<StoredRecord> letters = new ArrayList<>();
         Set<MessageLocation> lost = new HashSet<>();
         // As in SQS, a dead letter keeps its timestamp in a standard queue. A queue in which it could expire replaces
@@ -177,13 +178,14 @@ final class DeadLetterWriter {
                         effect.namedTopic().isEmpty()
                                 ? headers.addTo(found.record())
                                 : headers.inKafkaFormat(
+                                        source.uuid(),
                                         effect.copiesRecords() ? found.record() : null,
                                         effect.copiesHeaders(),
                                         keepsAge ? found.record().timestampMillis() : RecordBatch.NO_TIMESTAMP));
             } else {
                 lost.add(at);
                 if (!effect.namedTopic().isEmpty()) {
-                    letters.add(headers.inKafkaFormat(null, false, RecordBatch.NO_TIMESTAMP));
+                    letters.add(headers.inKafkaFormat(source.uuid(), null, false, RecordBatch.NO_TIMESTAMP));
                 }
             }
         }

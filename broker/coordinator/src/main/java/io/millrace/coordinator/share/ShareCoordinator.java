@@ -80,7 +80,7 @@ public final class ShareCoordinator
             BackgroundAccess access) {
         TopicResolver topics = new TopicResolver(metadata);
         scanner.complete(new ShareScanner(topics, reader, schemas, access, counter));
-        mover.complete(new DeadLetterMover(topics, reader, producer, access));
+        mover.complete(new DeadLetterMover(topics, reader, schemas, producer, access));
         deadLetters.complete(new DeadLetterWriter(
                 topics,
                 deadLetterTopics,

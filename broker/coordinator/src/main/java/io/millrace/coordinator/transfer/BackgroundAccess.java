@@ -29,6 +29,15 @@ public record BackgroundAccess(Authorizer authorizer, Supplier<ClusterMetadata> 
 
     /** Returns why the identity may not perform an operation on a topic now, or empty if it may. */
     public Optional<String> denial(RunAs runAs, Operation operation, String topic) {
+        return denial(runAs, operation, Resource.topic(topic), "topic " + topic);
+    }
+
+    /** Like {@link #denial}, for an operation on a group. */
+    public Optional<String> denialOnGroup(RunAs runAs, Operation operation, String group) {
+        return denial(runAs, operation, Resource.group(group), "group " + group);
+    }
+
+    private Optional<String> denial(RunAs runAs, Operation operation, Resource resource, String description) {
         Principal principal = runAs.principal();
         if (!runAs.certificate().isEmpty()
                 && CertificateId.ofText(runAs.certificate())
@@ -40,11 +49,12 @@ public record BackgroundAccess(Authorizer authorizer, Supplier<ClusterMetadata> 
                 && metadata.get().security().user(principal.name()).isEmpty()) {
             return Optional.of(principal + " does not exist"); // its ACL rules may remain
         }
-        AclDecision decision = decide(runAs, operation, Resource.topic(topic));
-        String denied = decision.deniedSource().map(Resource::name).orElse(topic);
+        AclDecision decision = decide(runAs, operation, resource);
+        String denied =
+                decision.deniedSource().map(source -> "topic " + source.name()).orElse(description);
         return decision.allowed()
                 ? Optional.empty()
-                : Optional.of(principal + " lacks " + operation + " on topic " + denied
+                : Optional.of(principal + " lacks " + operation + " on " + denied
                         + (runAs.host().isEmpty() ? "" : " from host " + runAs.host()));
     }
 }

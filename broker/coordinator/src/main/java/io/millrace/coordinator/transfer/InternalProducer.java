@@ -90,12 +90,11 @@ public final class InternalProducer {
      * @throws io.millrace.errors.ApiException if this broker does not know the topic yet
      */
     public Optional<TargetRules> rules(long topicId) {
-        return topics.find(topicId).map(topic -> rules(topic, TopicSettings.of(topic.effectiveSettings())));
+        return topics.find(topicId).map(this::rules);
     }
 
-    private TargetRules rules(TopicMetadata topic, TopicSettings settings) {
-        int limit = settings.messageBytesMax(messageBytesMax.getAsInt(), requestBytesMax);
-        return new TargetRules(topic.partitionCount(), limit, settings.isCompacted());
+    public TargetRules rules(TopicMetadata topic) {
+        return TargetRules.of(topic, messageBytesMax.getAsInt(), requestBytesMax);
     }
 
     /** Returns the identity under which the coordinator of this partition of an internal topic must {@link #write}. */

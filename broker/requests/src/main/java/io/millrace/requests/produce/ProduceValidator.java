@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.schema.SchemaLookup;
+import io.millrace.coordinator.schema.SchemaRules;
 import io.millrace.coordinator.transaction.state.ProducerIdentity;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.RecordError;

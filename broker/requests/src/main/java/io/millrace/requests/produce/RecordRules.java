@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.setting.Setting;
+import io.millrace.coordinator.schema.SchemaRules;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.RecordError;
 import io.millrace.errors.RequestError;

@@ -2,6 +2,7 @@ package io.millrace.requests.produce;
 
 import io.millrace.coordinator.schema.SchemaReader;
 import io.millrace.coordinator.schema.SchemaResolver;
+import io.millrace.coordinator.schema.SchemaRules;
 import io.millrace.node.capacity.Owner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;

@@ -9,8 +9,10 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredDeadLetterTask;
 import io.millrace.coordinator.runtime.CommonMessages;
-import io.millrace.coordinator.share.DeadLetterRoutes;
+import io.millrace.coordinator.schema.SchemaRules;
+import io.millrace.coordinator.share.DeadLetterSelector;
 import io.millrace.coordinator.share.protocol.SelectedLetter;
+import io.millrace.coordinator.transfer.InternalProducer;
 import io.millrace.errors.RequestError;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.record.StoredRecord;
@@ -140,9 +142,22 @@ public final class DeadLetterTaskApi {
     CompletionStage<ShareReply> moveOne(
             DeadLetterTask task, int partition, StoredRecord record, long logStartOffset, RequestContext caller) {
         TopicMetadata queue = validate(task);
-        Optional<SelectedLetter> selected = new DeadLetterRoutes(
-                        backend.topics().metadata(), task, _ -> Optional.empty())
-                .select(queue, partition, record);
+        return backend.schemas()
+                .run(
+                        access.owner(caller),
+                        () -> InternalProducer.sizeOf(record),
+                        lookup -> new DeadLetterSelector(
+                                        backend.topics().metadata(),
+                                        task,
+                                        _ -> Optional.empty(),
+                                        backend.targetRules(),
+                                        new SchemaRules(lookup))
+                                .select(queue, partition, record))
+                .thenCompose(selected -> moveSelected(queue, selected, logStartOffset, caller));
+    }
+
+    private CompletionStage<ShareReply> moveSelected(
+            TopicMetadata queue, Optional<SelectedLetter> selected, long logStartOffset, RequestContext caller) {
         check(selected.isPresent(), "offset", "is not a dead letter of this group; see `millrace dlq list`");
         SelectedLetter letter = selected.orElseThrow();
         if (letter.hasFailed()) {

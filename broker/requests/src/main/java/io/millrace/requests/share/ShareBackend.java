@@ -1,8 +1,10 @@
 package io.millrace.requests.share;
 
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.schema.SchemaResolver;
 import io.millrace.coordinator.share.ShareCoordinatorClient;
 import io.millrace.coordinator.transfer.PartitionReader;
+import io.millrace.coordinator.transfer.TargetRules;
 import io.millrace.node.capacity.PerOwner;
 import io.millrace.node.routing.RequestListener;
 import io.millrace.node.security.quota.RateQuota;
@@ -15,6 +17,7 @@ import io.millrace.requests.request.AccessControl;
 import io.millrace.requests.request.RequestContext;
 import io.millrace.requests.request.RequestTimeouts;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 
 /**
@@ -29,6 +32,7 @@ public record ShareBackend(
         PerOwner<ShareCoordinatorClient> coordinators,
         PerOwner<PartitionReader> reader,
         SchemaResolver schemas,
+        Function<TopicMetadata, TargetRules> targetRules,
         LeaderHints leaders,
         RateQuota fetchQuota,
         RequestTimeouts timeouts,
@@ -51,7 +55,18 @@ public record ShareBackend(
 
     ShareBackend with(PerOwner<ShareCoordinatorClient> client) {
         return new ShareBackend(
-                access, topics, client, reader, schemas, leaders, fetchQuota, timeouts, nowMillis, executor, metrics);
+                access,
+                topics,
+                client,
+                reader,
+                schemas,
+                targetRules,
+                leaders,
+                fetchQuota,
+                timeouts,
+                nowMillis,
+                executor,
+                metrics);
     }
 
     public long deadline(RequestContext caller) {

@@ -1,7 +1,9 @@
 package io.millrace.requests.trace;
 
+import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.coordinator.format.GroupReply;
 import io.millrace.coordinator.group.GroupCoordinatorClient;
+import io.millrace.coordinator.share.DeadLetterHeaders;
 import io.millrace.coordinator.share.protocol.ShareSettings;
 import io.millrace.errors.PartitionError;
 import io.millrace.node.routing.PartitionTarget;
@@ -53,8 +55,10 @@ final class MessageTracer {
         if (offset < log.logStartOffset()) {
             String deleted =
                     "The message was deleted. The partition now starts at offset " + log.logStartOffset() + ".";
+            TopicMetadata topic = context.backend().topics().topic(target.topic());
             return findInDeadLetterQueue(letter -> letter.headers().partition() == target.partition()
-                            && letter.headers().offset() == offset)
+                            && letter.headers().offset() == offset
+                            && DeadLetterHeaders.mayBeFrom(letter.record(), topic))
                     .thenApply(letter -> letter.map(it -> withLetter(deleted, it))
                             .orElseGet(() ->
                                     newTrace(Status.DELETED, offset, deleted).build()));

@@ -196,7 +196,13 @@ final class ShareGroupTracer {
         if (group.getDiscards()) {
             others.add("discarded");
         }
-        if (new PurgedOffsets(group.getPurges()).mayContain(record.offset())) {
+        // The group of a dead-letter queue does not remember which letters a redrive or a purge of letters has taken.
+        boolean isLetter = group.getGroup().equals(target.topic())
+                && DeadLetterHeaders.parseKafkaFormat(record).isPresent();
+        if (isLetter) {
+            others.add("redriven");
+        }
+        if (isLetter || new PurgedOffsets(group.getPurges()).mayContain(record.offset())) {
             others.add("purged");
         }
         if (group.getLost() > 0) {

@@ -40,7 +40,8 @@ record TracedLetter(String topic, PartitionKey partition, long offset, DeadLette
     /** Returns the start of a sentence that says where the letter was written, and why. */
     String written() {
         String inPartition = partition.partition() == 0 ? "" : " of partition " + partition.partition();
-        return "Dead-lettered to " + topic + " at offset " + offset + inPartition + " (" + reason() + ")";
+        String cause = reason().replaceFirst("\\.$", ""); // Kafka's reasons are sentences.
+        return "Dead-lettered to " + topic + " at offset " + offset + inPartition + " (" + cause + ")";
     }
 
     /** Returns a sentence about the deliveries after a space, or nothing if their consumer is not known. */

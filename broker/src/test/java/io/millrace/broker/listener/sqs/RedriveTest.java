@@ -3,6 +3,7 @@ package io.millrace.broker.listener.sqs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import io.millrace.protocol.v1.DeadLetter;
 import io.millrace.protocol.v1.DeleteRecordsRequest;
 import io.millrace.protocol.v1.GetDeadLetterRequest;
@@ -10,12 +11,17 @@ import io.millrace.protocol.v1.ListDeadLettersRequest;
 import io.millrace.protocol.v1.MessageTrace;
 import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
+import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.RedriveDeadLetterRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import io.millrace.protocol.v1.RegisterSchemaRequest;
+import io.millrace.protocol.v1.SchemaDefinition;
+import io.millrace.protocol.v1.SchemaServiceGrpc;
 import io.millrace.protocol.v1.ShareMessage.State;
 import io.millrace.protocol.v1.TraceMessageRequest;
 import io.millrace.protocol.v1.TraceServiceGrpc;
 import io.millrace.testing.Await;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -144,6 +150,57 @@ class RedriveTest extends SqsTestBase {
     }
 
     @Test
+    void lettersThatBreakTheSchemaOfTheDestinationStay() {
+        create("untyped", "");
+        create("raw", "untyped");
+        String typed = newTopicWith(Map.of("value.schema.validation", "payload"));
+        int schemaId = SchemaServiceGrpc.newBlockingStub(broker.channel())
+                .registerSchema(RegisterSchemaRequest.newBuilder()
+                        .setSubject(typed + "-value")
+                        .setSchema(SchemaDefinition.newBuilder()
+                                .setType(SchemaDefinition.Type.JSON)
+                                .setText("{\"type\":\"integer\"}"))
+                        .build())
+                .getId();
+        ByteString prefix = ByteString.copyFrom(ByteBuffer.allocate(5).putInt(1, schemaId));
+        for (String json : List.of("true", "7")) {
+            var record = Record.newBuilder().setValue(prefix.concat(ByteString.copyFromUtf8(json)));
+            messages.produce(records("raw", 0, record.build()));
+        }
+        failNext("raw", 2);
+
+        assertOnlyTheFirstLetterStays("raw", "untyped", typed, "schema validation");
+    }
+
+    @Test
+    void lettersThatAreTooLargeForTheDestinationStay() {
+        create("oversized", "");
+        create("scans", "oversized");
+        fail("scans", "x".repeat(5_000), "small");
+
+        String destination = newTopicWith(Map.of("max.message.bytes", "4096"));
+        assertOnlyTheFirstLetterStays("scans", "oversized", destination, "limit is 4096");
+    }
+
+    private void assertOnlyTheFirstLetterStays(String queue, String deadLetters, String destination, String problem) {
+        queues.redriveDeadLetters(RedriveDeadLettersRequest.newBuilder()
+                .setGroup(queue)
+                .setTopic(queue)
+                .setDestination(destination)
+                .build());
+        ListMessageMoveTasksResultEntry task = awaitEnd(deadLetters);
+        assertThat(task.approximateNumberOfMessagesMoved()).isEqualTo(1);
+        assertThat(task.failureReason()).contains("dead letter 0:0", problem);
+
+        var single = RedriveDeadLetterRequest.newBuilder()
+                .setGroup(queue)
+                .setTopic(queue)
+                .setDestination(destination);
+        assertThatThrownBy(() -> queues.redriveDeadLetter(single.build())).hasMessageContaining(problem);
+        assertThat(letters(queue)).map(DeadLetter::getOriginalOffset).containsExactly(0L);
+    }
+
+    @Test
     void invalidMoveTasksGetTheErrorsOfSqs() {
         create("plain", "");
         create("typed.fifo", "");
@@ -190,7 +247,8 @@ class RedriveTest extends SqsTestBase {
         assertThat(List.of(done, held, failed, waiting))
                 .map(this::stateOf)
                 .containsExactly(State.DONE, State.PURGED, State.DEAD_LETTERED, State.PURGED);
-        assertThat(trace(failed).getShareGroups(0).getSummary()).contains("lost-jobs at offset 0", "127.0.0.1");
+        assertThat(trace(failed).getShareGroups(0).getSummary())
+                .contains("lost-jobs at offset 0", "threshold).", "127.0.0.1");
         redriveOne("jobs", 0);
         assertThat(stateOf(failed)).isEqualTo(State.UNKNOWN);
 
@@ -201,6 +259,47 @@ class RedriveTest extends SqsTestBase {
         assertThat(trace(failed).getSummary()).contains("lost-jobs at offset 0", "and then redriven");
         assertThat(trace(failed).getOffset()).isEqualTo(2);
         assertThat(trace(done).getStatus()).isEqualTo(MessageTrace.Status.ID_NOT_FOUND);
+    }
+
+    @Test
+    void traceOfARedrivenLetterDoesNotCallItAcknowledged() {
+        create("returned", "");
+        create("parcels", "returned");
+        fail("parcels", "parcel");
+        redriveOne("parcels", 0);
+        consume("parcels", 1);
+
+        Await.until(
+                "the move has ended",
+                () -> traceFirst("returned").getShareGroups(0).getState() != State.DEAD_LETTERING);
+        assertThat(traceFirst("returned").getShareGroups(0).getSummary()).contains("redriven");
+    }
+
+    @Test
+    void traceOfADeletedOffsetIgnoresTheLettersOfAnEarlierQueueWithTheName() {
+        create("remains", "");
+        create("reborn", "remains");
+        fail("reborn", "old");
+        var deletion = DeleteRecordsRequest.newBuilder().setTopic("reborn").setBeforeOffset(1);
+        admin.deleteRecords(deletion.build());
+        assertThat(traceFirst("reborn").hasDeadLetter()).isTrue();
+
+        sqs.deleteQueue(request -> request.queueUrl(urlOf("reborn")));
+        create("reborn", "remains");
+        send("reborn", "new");
+        consume("reborn", 1);
+        admin.deleteRecords(deletion.build());
+
+        assertThat(traceFirst("reborn").hasDeadLetter()).isFalse();
+    }
+
+    private MessageTrace traceFirst(String topic) {
+        return TraceServiceGrpc.newBlockingStub(broker.channel())
+                .traceMessage(TraceMessageRequest.newBuilder()
+                        .setTopic(topic)
+                        .setPartition(0)
+                        .setOffset(0)
+                        .build());
     }
 
     private MessageTrace trace(String messageId) {

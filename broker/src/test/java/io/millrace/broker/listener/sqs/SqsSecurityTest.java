@@ -13,6 +13,7 @@ import io.millrace.protocol.v1.CreateAclsRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateUserRequest;
 import io.millrace.protocol.v1.DeleteAccessKeyRequest;
+import io.millrace.protocol.v1.DeleteAclsRequest;
 import io.millrace.protocol.v1.DeleteUserRequest;
 import io.millrace.protocol.v1.ListAccessKeysRequest;
 import io.millrace.protocol.v1.SecurityServiceGrpc;
@@ -311,14 +312,15 @@ class SqsSecurityTest {
                                 .messages())
                         .hasSize(1);
             }
+            Supplier<ListMessageMoveTasksResultEntry> awaitEnd = () -> Await.until(
+                    "the task has ended",
+                    () -> dave.listMessageMoveTasks(request -> request.sourceArn(source))
+                            .results()
+                            .getFirst(),
+                    task -> !task.status().equals("RUNNING"));
             Supplier<ListMessageMoveTasksResultEntry> move = () -> {
                 dave.startMessageMoveTask(request -> request.sourceArn(source));
-                return Await.until(
-                        "the task has ended",
-                        () -> dave.listMessageMoveTasks(request -> request.sourceArn(source))
-                                .results()
-                                .getFirst(),
-                        task -> !task.status().equals("RUNNING"));
+                return awaitEnd.get();
             };
 
             for (var type : List.of(AclBinding.ResourceType.TOPIC, AclBinding.ResourceType.GROUP)) {
@@ -329,6 +331,19 @@ class SqsSecurityTest {
                     .isEqualTo("User:dave lacks WRITE on topic bills from host 127.0.0.1");
             grantToDave(allow(AclBinding.Operation.WRITE, "bills"));
             assertThat(move.get().approximateNumberOfMessagesMoved()).isEqualTo(1);
+
+            for (int i = 0; i < 15; i++) {
+                admin.sendMessage(request -> request.queueUrl("unpaid").messageBody("bill"));
+            }
+            dave.startMessageMoveTask(request -> request.sourceArn(source)
+                    .destinationArn(SqsQueue.arn("bills"))
+                    .maxNumberOfMessagesPerSecond(1));
+            var _ = security.deleteAcls(DeleteAclsRequest.newBuilder()
+                    .addAcls(allow(AclBinding.Operation.READ, "unpaid")
+                            .setResourceType(AclBinding.ResourceType.GROUP)
+                            .setPrincipal("User:dave"))
+                    .build());
+            assertThat(awaitEnd.get().failureReason()).startsWith("User:dave lacks READ on group unpaid");
         }
     }
 

@@ -35,15 +35,18 @@ final class QueueResponses {
     }
 
     static DeadLetter deadLetter(String topic, io.millrace.protocol.v1.DeadLetter letter) {
-        // A broker of release 4.0.0 does not name the topic.
-        String holder = letter.getDeadLetterTopic().isEmpty() ? topic + ".dlq" : letter.getDeadLetterTopic();
+        // A broker of release 4.0.0 reports neither the topic nor the deliveries.
+        boolean isOldBroker = letter.getDeadLetterTopic().isEmpty();
+        String holder = isOldBroker ? topic + ".dlq" : letter.getDeadLetterTopic();
         return new DeadLetter(
                 record(new TopicPartition(holder, letter.getPartition()), letter.getRecord()),
                 letter.getGroup(),
                 letter.getOriginalPartition(),
                 letter.getOriginalOffset(),
                 letter.getFailureReason(),
-                letter.getRetryCount());
+                letter.getRetryCount(),
+                isOldBroker && !letter.getGroup().isEmpty() ? letter.getRetryCount() + 1 : letter.getDeliveryCount(),
+                letter.getLastConsumer());
     }
 
     static ShareGroupDescription description(io.millrace.protocol.v1.ShareGroupDescription group) {

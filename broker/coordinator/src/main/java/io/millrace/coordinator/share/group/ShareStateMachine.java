@@ -461,6 +461,7 @@ public final class ShareStateMachine
             groups.put(group.state.name, configs);
             configs.state.write(header.toBuilder()
                     .clearPaused()
+                    .clearTasks()
                     .clearUnusedSinceMillis()
                     .setSettingsOnly(true)
                     .setLeftByDelete(true));

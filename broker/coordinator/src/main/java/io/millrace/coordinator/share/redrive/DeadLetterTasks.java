@@ -167,14 +167,14 @@ public final class DeadLetterTasks {
         if (refusal.isPresent()) {
             return rejected(refusal.get());
         }
-        var places = new UnfinishedOffsets(state, partition, List.of(letter.getOffset()));
+        var unfinished = new UnfinishedOffsets(state, partition, List.of(letter.getOffset()));
         String name = "dead letter " + partition.partition() + ":" + letter.getOffset();
-        Stage stage = places.stageOf(letter.getOffset());
+        Stage stage = unfinished.stageOf(letter.getOffset());
         if (stage == Stage.GONE) {
             return rejected(new RequestError.InvalidRequest(
                     "offset", name + " was already redriven, purged or deleted from " + state.name));
         }
-        var withdrawal = new Withdrawal(state, context, places, List.of(letter), command.getLogStartOffset());
+        var withdrawal = new Withdrawal(state, context, unfinished, List.of(letter), command.getLogStartOffset());
         Optional<String> problem = withdrawal.refusal();
         if (stage == Stage.LEASED) {
             problem = Optional.of("a worker of " + state.name + " holds " + name + "; retry when it is visible again");
@@ -281,14 +281,14 @@ public final class DeadLetterTasks {
     private void take(StoredDeadLetterTask task, ShareResult.LettersSelected selected) {
         List<Long> offsets =
                 selected.letters().stream().map(it -> it.message().getOffset()).toList();
-        var places = new UnfinishedOffsets(state, partitionOf(task), offsets);
-        if (!state.cursors.containsKey(places.partition)) {
+        var unfinished = new UnfinishedOffsets(state, partitionOf(task), offsets);
+        if (!state.cursors.containsKey(unfinished.partition)) {
             abort(task, "the share group " + state.name + " no longer reads the dead-letter queue");
             return;
         }
-        Step step = divide(task, selected, places);
+        Step step = divide(task, selected, unfinished);
         if (!step.taken.isEmpty()) {
-            var withdrawal = new Withdrawal(state, context, places, step.taken, selected.logStartOffset());
+            var withdrawal = new Withdrawal(state, context, unfinished, step.taken, selected.logStartOffset());
             Optional<String> refusal = withdrawal.refusal();
             if (refusal.isPresent()) {
                 abort(task, refusal.get());
@@ -310,7 +310,7 @@ public final class DeadLetterTasks {
         });
     }
 
-    private Step divide(StoredDeadLetterTask task, ShareResult.LettersSelected selected, UnfinishedOffsets places) {
+    private Step divide(StoredDeadLetterTask task, ShareResult.LettersSelected selected, UnfinishedOffsets unfinished) {
         Step step = new Step();
         step.nextOffset = Math.min(selected.nextOffset(), task.getRemaining(0).getEndOffset());
         int lettersMax = stepLettersMax(task);
@@ -320,7 +320,7 @@ public final class DeadLetterTasks {
                 step.nextOffset = Math.min(step.nextOffset, offset);
                 break;
             }
-            Stage stage = places.stageOf(offset);
+            Stage stage = unfinished.stageOf(offset);
             if (stage == Stage.LEASED || (stage == Stage.WAITING && isBehindLease(letter.message()))) {
                 step.skipped++;
             } else if (stage == Stage.WAITING && letter.hasFailed()) {

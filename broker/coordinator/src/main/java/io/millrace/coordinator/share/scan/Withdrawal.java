@@ -25,7 +25,8 @@ import java.util.TreeMap;
 
 /**
  * The removal of chosen waiting messages of one partition from the deliveries of a group, wherever the group keeps
- * them. A message with a move becomes a tracked, FAILED one, which waits for its write. Any other is discarded.
+ * them. A message that has a destination is then tracked as FAILED, which here only means that it waits for a write.
+ * A message without one is purged.
  *
  * <p>If a message is beyond the cursor, the cursor jumps past it, and the offsets in between go to the unsorted lane.
  * They take about a byte each, and are delivered in their order before the cursor continues.
@@ -33,7 +34,7 @@ import java.util.TreeMap;
 public final class Withdrawal {
     private final ShareGroupState state;
     private final ShareContext context;
-    private final UnfinishedOffsets places;
+    private final UnfinishedOffsets unfinished;
     private final PartitionKey partition;
     private final NavigableMap<Long, StoredShareMessage> messages = new TreeMap<>();
 
@@ -44,15 +45,15 @@ public final class Withdrawal {
     public Withdrawal(
             ShareGroupState state,
             ShareContext context,
-            UnfinishedOffsets places,
+            UnfinishedOffsets unfinished,
             List<StoredShareMessage> chosen,
             long logStartOffset) {
         this.state = state;
         this.context = context;
-        this.places = places;
-        this.partition = places.partition;
+        this.unfinished = unfinished;
+        this.partition = unfinished.partition;
         chosen.forEach(message -> messages.put(message.getOffset(), message));
-        long from = places.position < 0 ? logStartOffset : places.position;
+        long from = unfinished.position < 0 ? logStartOffset : unfinished.position;
         if (from < messages.lastKey()) {
             RangeSet<Long> between = TreeRangeSet.create(List.of(Range.closedOpen(from, messages.lastKey())));
             messages.keySet().forEach(offset -> between.remove(Range.closedOpen(offset, offset + 1)));
@@ -80,13 +81,13 @@ public final class Withdrawal {
 
     public void run(ScanPlanner scans) {
         failTracked();
-        places.inLanes.entrySet().stream()
+        unfinished.inLanes.entrySet().stream()
                 .filter(entry -> messages.containsKey(entry.getKey()))
                 .map(entry -> entry.getValue().id())
                 .distinct()
                 .toList()
                 .forEach(this::removeFromChunk);
-        if (messages.lastKey() >= places.position) {
+        if (messages.lastKey() >= unfinished.position) {
             appendToUnsortedLane();
             scans.jump(partition, messages.lastKey() + 1);
         }
@@ -99,7 +100,8 @@ public final class Withdrawal {
     }
 
     private void failTracked() {
-        List<MessageRange> ranges = places.tracked.values().stream().distinct().toList();
+        List<MessageRange> ranges =
+                unfinished.tracked.values().stream().distinct().toList();
         List<MessageRange> singles = state.select(ranges, it -> messages.containsKey(it.getOffset())).stream()
                 .flatMap(range -> state.split(range, _ -> true).stream())
                 .toList();
@@ -162,7 +164,7 @@ public final class Withdrawal {
         StoredShareMessages.Builder added = StoredShareMessages.newBuilder();
         long sequence = state.lastSequence();
         for (StoredShareMessage message : messages.values()) {
-            if (message.getDelivery().hasMove() && !places.tracked.containsKey(message.getOffset())) {
+            if (message.getDelivery().hasMove() && !unfinished.tracked.containsKey(message.getOffset())) {
                 added.addMessages(message.toBuilder()
                         .setSequence(++sequence)
                         .setDelivery(message.getDelivery().toBuilder().setStatus(Status.FAILED)));

@@ -15,6 +15,7 @@ import io.millrace.coordinator.format.ShareCommand.Action;
 import io.millrace.coordinator.format.SharePortableState;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
+import io.millrace.coordinator.format.StoredDeadLetterTask;
 import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredDelivery.Status;
 import io.millrace.coordinator.format.StoredShareMessage;
@@ -46,6 +47,7 @@ import io.millrace.node.capacity.Owner;
 import io.millrace.node.security.RunAs;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.standby.ClusterRole.Kind;
+import io.millrace.protocol.v1.DeadLetterTask;
 import io.millrace.protocol.v1.ShareGroupPartition;
 import io.millrace.protocol.v1.ShareGroupSummary;
 import java.io.IOException;
@@ -1157,6 +1159,27 @@ class ShareStateMachineTest {
         assertThat(groupNames()).contains("k3", "new").doesNotContain("k2");
         advance(ShareGroup.UNUSED_MILLIS_MAX);
         assertThat(groupNames()).contains("k0", "k1", "new").doesNotContain("k3");
+    }
+
+    @Test
+    void tasksOfADeletedGroupDoNotRemainWithItsConfigs() {
+        configureForKafka("k");
+        joinWithKafka("k");
+        send(ShareCommands.leave("k", "a"));
+        var task = StoredDeadLetterTask.newBuilder()
+                .setSummary(DeadLetterTask.newBuilder().setId("redrive"))
+                .setTopicId(5)
+                .addRemaining(StoredDeadLetterTask.Range.newBuilder().setEndOffset(10));
+        send(command("k")
+                .setStartTask(ShareCommand.StartTask.newBuilder()
+                        .setTopic(ShareCommands.subscribedTopic("t", 5, 1))
+                        .setTask(task)));
+        assertThat(describe("k").getTasksList()).hasSize(1);
+
+        send(ShareCommands.delete("k").setKafka(true));
+        joinWithKafka("k");
+
+        assertThat(describe("k").getTasksList()).isEmpty();
     }
 
     @Test

@@ -2,10 +2,13 @@ package io.millrace.coordinator.share;
 
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.coordinator.format.StoredMove;
 import io.millrace.coordinator.format.StoredShareMessage;
+import io.millrace.coordinator.schema.SchemaRules;
 import io.millrace.coordinator.share.protocol.MessageLocation;
 import io.millrace.coordinator.share.protocol.SelectedLetter;
+import io.millrace.coordinator.transfer.TargetRules;
 import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.PartitionKey;
 import io.millrace.protocol.TopicName;
@@ -16,13 +19,18 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * The choice of the letters that a redrive takes from a dead-letter queue, and of their destinations.
+ * The choice of the letters that a redrive takes from a dead-letter queue, and of their destinations. It applies the
+ * rules of a destination, because the write must not: its attempts could otherwise differ. Not thread-safe.
  *
  * @param task the selection and the destination. Its id is empty for a single letter.
  * @param writeDenial returns why the user may not write to a topic, or empty if it may
  */
-public record DeadLetterRoutes(
-        ClusterMetadata metadata, DeadLetterTask task, Function<String, Optional<String>> writeDenial) {
+public record DeadLetterSelector(
+        ClusterMetadata metadata,
+        DeadLetterTask task,
+        Function<String, Optional<String>> writeDenial,
+        Function<TopicMetadata, TargetRules> targetRules,
+        SchemaRules schemas) {
 
     /** Returns empty if the task does not select the record. */
     public Optional<SelectedLetter> select(TopicMetadata queue, int partition, StoredRecord record) {
@@ -34,10 +42,10 @@ public record DeadLetterRoutes(
         }
         var location = new MessageLocation(new PartitionKey(queue.id(), partition), record.offset());
         StoredShareMessage.Builder message = ShareScanner.describe(location, queue, record);
-        return Optional.of(task.getPurge() ? SelectedLetter.of(message) : route(message, record, origin));
+        return Optional.of(task.getPurge() ? SelectedLetter.of(message) : withDestination(message, record, origin));
     }
 
-    private SelectedLetter route(
+    private SelectedLetter withDestination(
             StoredShareMessage.Builder message, StoredRecord record, Optional<DeadLetterHeaders> origin) {
         String letter = "dead letter " + message.getPartition() + ":" + record.offset();
         // A new record reaches every group of its topic, so only a queue gets its letters back unless the user says so.
@@ -58,12 +66,23 @@ public record DeadLetterRoutes(
         if (denial.isEmpty() && destination == null) {
             return SelectedLetter.failed(message, Failure.DESTINATION_MISSING, "topic " + name + " does not exist");
         }
-        Optional<String> refusal = denial.or(() -> metadata.topic(name).flatMap(DeadLetterRoutes::refusalOf));
+        Optional<String> refusal = denial.or(() -> metadata.topic(name).flatMap(DeadLetterSelector::refusalOf));
         if (destination == null || refusal.isPresent()) {
             return SelectedLetter.failed(message, Failure.OTHER_FAILURE, refusal.orElseThrow());
         }
+        Optional<DeadLetterHeaders> returning = origin.filter(it -> it.topic().equals(name));
+        StoredRecord moved = DeadLetterHeaders.asNewMessage(record, destination);
+        // The topic of a returning letter has accepted its size before, possibly in a compressed batch.
+        Optional<String> problem = (returning.isPresent()
+                        ? Optional.<String>empty()
+                        : targetRules.apply(destination).check(moved))
+                .or(() -> checkSchema(moved, destination));
+        if (problem.isPresent()) {
+            return SelectedLetter.failed(
+                    message, Failure.OTHER_FAILURE, "topic " + name + " refuses " + letter + ": " + problem.get());
+        }
         // The producer may have chosen the partition, so a letter that returns to its topic keeps it.
-        int partition = origin.filter(it -> it.topic().equals(name))
+        int partition = returning
                 .map(DeadLetterHeaders::partition)
                 .orElseGet(() -> record.key() == null
                         ? message.getPartition()
@@ -74,6 +93,13 @@ public record DeadLetterRoutes(
                         .setPartition(partition % destination.partitionCount())
                         .setTaskId(task.getId()));
         return SelectedLetter.of(message);
+    }
+
+    /** Omits the details, because the users that can list a task may have no right on the schema or the letter. */
+    private Optional<String> checkSchema(StoredRecord message, TopicMetadata destination) {
+        schemas.configure(destination.name(), TopicSettings.of(destination.effectiveSettings()));
+        return schemas.check(message.key(), message.value(), message.headers())
+                .map(_ -> "it fails the topic's schema validation; purge it, or choose another destination");
     }
 
     private static Optional<String> refusalOf(TopicMetadata destination) {

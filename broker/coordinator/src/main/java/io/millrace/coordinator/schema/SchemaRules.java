@@ -1,11 +1,10 @@
-package io.millrace.requests.produce;
+package io.millrace.coordinator.schema;
 
 import io.millrace.common.dispatch.TaskBatch;
 import io.millrace.common.dispatch.TaskLoop;
 import io.millrace.common.net.ClientText;
 import io.millrace.controller.metadata.TopicSetting;
 import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.coordinator.schema.SchemaLookup;
 import io.millrace.coordinator.schema.SchemaLookup.Status;
 import io.millrace.errors.ApiError;
 import io.millrace.errors.RequestError;
@@ -21,7 +20,10 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** The schema validation of the records of one request, which share a limit on their work. Not thread-safe. */
+/**
+ * The schema validation of the records of one request or one step of a redrive, which share a limit on their work.
+ * Not thread-safe.
+ */
 public final class SchemaRules {
     /** In the units of {@link Budget}. The last record may exceed it. */
     private static final long WORK_MAX = 128 << 20;
@@ -41,13 +43,16 @@ public final class SchemaRules {
     private long work;
     private long allowance = WORK_PER_REQUEST;
     private int refusals;
+    private boolean isExhausted;
 
-    SchemaRules(SchemaLookup lookup) {
+    public SchemaRules(SchemaLookup lookup) {
         this.lookup = lookup;
     }
 
-    /** Applies the settings of the request's topic. Until then, all records pass. */
+    /** Applies the settings of a topic to the next records. Until then, all records pass. */
     public void configure(String topic, TopicSettings settings) {
+        keys = null;
+        values = null;
         if (settings.validatesSchemas()) {
             TaskBatch.flush(); // Validation can take a second.
             TaskLoop.leave();
@@ -65,20 +70,25 @@ public final class SchemaRules {
                 : new Rule(part, anySubject ? "" : topic + "-" + part, level.equals("payload"));
     }
 
-    boolean isEnabled() {
+    public boolean isEnabled() {
         return keys != null || values != null;
     }
 
     /** Returns whether the request will be validated again, so that it must not be modified now. */
-    boolean hasPending() {
+    public boolean hasPending() {
         return lookup.hasPending();
     }
 
-    long work() {
+    /** Returns whether a record was refused only because the earlier ones had used up a limit. */
+    public boolean isExhausted() {
+        return isExhausted;
+    }
+
+    public long work() {
         return work;
     }
 
-    int refusals() {
+    public int refusals() {
         return refusals;
     }
 
@@ -111,6 +121,7 @@ public final class SchemaRules {
             String where = rule.subject().isEmpty() ? "" : " under the subject " + rule.subject();
             return refuse(rule, "schema " + id + " is not registered" + where + "; register the schema");
         } else if (status == Status.OVER_LIMIT || work >= Math.min(allowance, WORK_MAX)) {
+            isExhausted = true;
             return refuse(rule, "the request needs too many schemas or too much validation work; send smaller batches");
         } else if (!rule.checksPayload() || lookup.hasPending()) {
             return Optional.empty();
