@@ -54,8 +54,7 @@ final class ReceiveAction {
             @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> attributes,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, MessageAttribute> messageAttributes,
 
-            @JsonProperty("MD5OfMessageAttributes") @Nullable
-            String attributesMd5) {}
+            @JsonProperty("MD5OfMessageAttributes") @Nullable String attributesMd5) {}
 
     private final ShareApi shares;
     private final QueueResolver queues;

@@ -38,11 +38,9 @@ final class SendActions {
             String messageId,
             @JsonProperty("MD5OfMessageBody") String bodyMd5,
 
-            @JsonProperty("MD5OfMessageAttributes") @Nullable
-            String attributesMd5,
+            @JsonProperty("MD5OfMessageAttributes") @Nullable String attributesMd5,
 
-            @JsonProperty("MD5OfMessageSystemAttributes") @Nullable
-            String systemAttributesMd5,
+            @JsonProperty("MD5OfMessageSystemAttributes") @Nullable String systemAttributesMd5,
 
             @Nullable String sequenceNumber) {}
 
