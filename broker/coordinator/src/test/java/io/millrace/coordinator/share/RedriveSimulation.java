@@ -89,7 +89,7 @@ final class RedriveSimulation {
     private final Map<Long, Long> lastMovedByKey = new HashMap<>();
     private final boolean isOrdered;
 
-    /** Single redrives, skipped letters and returned ones change the order. */
+    /** Single redrives and returned letters change the order. So do skipped letters, except with key order. */
     private boolean keepsOrder = true;
 
     private int requests;
@@ -154,8 +154,11 @@ final class RedriveSimulation {
                         .findFirst()
                         .ifPresent(task -> send(command(QUEUE).setCancelTask(task.getId()), _ -> {}))));
         if (network.chance(0.7)) {
-            keepsOrder = false;
+            keepsOrder = isOrdered;
             network.faultEvery(100, this::poll);
+        }
+        if (network.chance(0.5)) {
+            keepsOrder = false;
             network.faultEvery(150, this::moveOne);
             network.faultEvery(2_000, () -> startTask(network.pick(SOURCES), DELETED, 0));
         }

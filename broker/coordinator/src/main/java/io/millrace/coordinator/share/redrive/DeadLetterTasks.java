@@ -7,7 +7,6 @@ import io.millrace.coordinator.format.ShareCommand;
 import io.millrace.coordinator.format.ShareReply;
 import io.millrace.coordinator.format.StoredCursor;
 import io.millrace.coordinator.format.StoredDeadLetterTask;
-import io.millrace.coordinator.format.StoredDelivery;
 import io.millrace.coordinator.format.StoredShareMessage;
 import io.millrace.coordinator.runtime.CommonMessages;
 import io.millrace.coordinator.share.protocol.MessageLocation;
@@ -20,7 +19,6 @@ import io.millrace.coordinator.share.scan.MemoryBudget;
 import io.millrace.coordinator.share.scan.ScanPlanner;
 import io.millrace.coordinator.share.scan.Withdrawal;
 import io.millrace.coordinator.share.state.GroupMemory;
-import io.millrace.coordinator.share.state.MessageRange;
 import io.millrace.coordinator.share.state.ShareContext;
 import io.millrace.coordinator.share.state.ShareGroupState;
 import io.millrace.coordinator.share.state.UnfinishedOffsets;
@@ -33,9 +31,11 @@ import io.millrace.protocol.v1.DeadLetterTask.Failure;
 import io.millrace.protocol.v1.DeadLetterTask.Status;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * The redrives and purges of one dead-letter queue. A task reads the queue's log once, in steps. Each step commits the
@@ -59,6 +59,9 @@ public final class DeadLetterTasks {
 
     /** When each task that has used up its rate may continue. */
     private final Map<String, Long> pausedUntilMillis = new HashMap<>();
+
+    /** The progress of each task that is ahead of its stored position. */
+    private final Map<String, Progress> unstored = new HashMap<>();
 
     public DeadLetterTasks(ShareGroupState state, ShareContext context, ScanPlanner scans) {
         this.state = state;
@@ -206,6 +209,7 @@ public final class DeadLetterTasks {
                 continue;
             }
             if (task.getRemainingCount() == 0) {
+                unstored.remove(id);
                 tasks.update(id, ended -> ended.getSummaryBuilder().setStatus(finalStatus(task.getSummary())));
             } else if (!selections.containsValue(id) && !pausedUntilMillis.containsKey(id)) {
                 select(task);
@@ -227,7 +231,7 @@ public final class DeadLetterTasks {
                 state.name,
                 effectId,
                 partitionOf(task),
-                task.getRemaining(0).getOffset(),
+                progressOf(task).nextOffset,
                 Math.max(stepLettersMax(task), GroupMemory.MESSAGES_MIN),
                 task.getSummary(),
                 CommonMessages.decode(task.getUser())));
@@ -270,12 +274,30 @@ public final class DeadLetterTasks {
                 aborted -> TaskTable.addFailure(aborted.clearRemaining(), Failure.OTHER_FAILURE, reason));
     }
 
+    /**
+     * The progress of a task in a partition since its stored position. With key order, a task that has skipped a letter
+     * also skips all later letters of that key, which would overtake it. The stored position stays before the first
+     * such letter, so a new coordinator finds the keys again.
+     */
+    private static final class Progress {
+        final Set<Long> skippedKeys = new HashSet<>();
+        long skipped;
+        long nextOffset;
+
+        Progress(long nextOffset) {
+            this.nextOffset = nextOffset;
+        }
+    }
+
+    private Progress progressOf(StoredDeadLetterTask task) {
+        return unstored.computeIfAbsent(
+                task.getSummary().getId(), _ -> new Progress(task.getRemaining(0).getOffset()));
+    }
+
     /** The division of the letters of one selection. */
     private static final class Step {
         final List<StoredShareMessage> taken = new ArrayList<>();
         final List<SelectedLetter> failed = new ArrayList<>();
-        long skipped;
-        long nextOffset;
     }
 
     private void take(StoredDeadLetterTask task, ShareResult.LettersSelected selected) {
@@ -286,7 +308,8 @@ public final class DeadLetterTasks {
             abort(task, "the share group " + state.name + " no longer reads the dead-letter queue");
             return;
         }
-        Step step = divide(task, selected, unfinished);
+        Progress progress = progressOf(task);
+        Step step = divide(task, selected, unfinished, progress);
         if (!step.taken.isEmpty()) {
             var withdrawal = new Withdrawal(state, context, unfinished, step.taken, selected.logStartOffset());
             Optional<String> refusal = withdrawal.refusal();
@@ -303,26 +326,35 @@ public final class DeadLetterTasks {
                     summary.getId(), context.nowMillis() + Math.ceilDiv(SECOND_MILLIS * step.taken.size(), rate));
         }
         tasks.update(summary.getId(), changed -> {
-            changed.getRemainingBuilder(0).setOffset(step.nextOffset);
-            withoutEmptyRanges(changed).getSummaryBuilder().setSkipped(summary.getSkipped() + step.skipped);
+            if (progress.skippedKeys.isEmpty() || progress.nextOffset == task.getRemaining(0).getEndOffset()) {
+                unstored.remove(summary.getId());
+                changed.getRemainingBuilder(0).setOffset(progress.nextOffset);
+                withoutEmptyRanges(changed).getSummaryBuilder().setSkipped(summary.getSkipped() + progress.skipped);
+            }
             TaskTable.addFinished(changed, summary.getPurge() ? step.taken.size() : 0);
             step.failed.forEach(letter -> TaskTable.addFailure(changed, letter.failure(), letter.failureReason()));
         });
     }
 
-    private Step divide(StoredDeadLetterTask task, ShareResult.LettersSelected selected, UnfinishedOffsets unfinished) {
+    /** Divides the letters of a selection, and advances the progress past them. */
+    private Step divide(
+            StoredDeadLetterTask task, ShareResult.LettersSelected selected, UnfinishedOffsets unfinished, Progress progress) {
         Step step = new Step();
-        step.nextOffset = Math.min(selected.nextOffset(), task.getRemaining(0).getEndOffset());
+        progress.nextOffset = Math.min(selected.nextOffset(), task.getRemaining(0).getEndOffset());
         int lettersMax = stepLettersMax(task);
         for (SelectedLetter letter : selected.letters()) {
             long offset = letter.message().getOffset();
-            if (offset >= step.nextOffset || step.taken.size() == lettersMax) {
-                step.nextOffset = Math.min(step.nextOffset, offset);
+            if (offset >= progress.nextOffset || step.taken.size() == lettersMax) {
+                progress.nextOffset = Math.min(progress.nextOffset, offset);
                 break;
             }
             Stage stage = unfinished.stageOf(offset);
-            if (stage == Stage.LEASED || (stage == Stage.WAITING && isBehindLease(letter.message()))) {
-                step.skipped++;
+            long key = letter.message().getKeyHash();
+            if (stage == Stage.LEASED || (stage == Stage.WAITING && progress.skippedKeys.contains(key))) {
+                progress.skipped++;
+                if (state.settings().keyOrdered() && key != 0) {
+                    progress.skippedKeys.add(key);
+                }
             } else if (stage == Stage.WAITING && letter.hasFailed()) {
                 step.failed.add(letter);
             } else if (stage == Stage.WAITING) {
@@ -330,14 +362,5 @@ public final class DeadLetterTasks {
             }
         }
         return step;
-    }
-
-    /** With key order, a letter must not overtake an earlier one that a worker holds. */
-    private boolean isBehindLease(StoredShareMessage letter) {
-        return state.index().withKey(letter.getKeyHash()).stream()
-                .findFirst()
-                .map(MessageRange::status)
-                .filter(status -> status == StoredDelivery.Status.LEASED)
-                .isPresent();
     }
 }
