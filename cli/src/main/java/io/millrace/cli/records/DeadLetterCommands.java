@@ -6,15 +6,18 @@ import io.millrace.cli.support.Console;
 import io.millrace.cli.support.JsonObject;
 import io.millrace.cli.support.Table;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.DeadLetter;
 import io.millrace.protocol.v1.ListDeadLettersRequest;
+import io.millrace.protocol.v1.ListShareGroupsRequest;
 import io.millrace.protocol.v1.PurgeDeadLettersRequest;
 import io.millrace.protocol.v1.QueueServiceGrpc;
 import io.millrace.protocol.v1.RedriveDeadLetterRequest;
 import io.millrace.protocol.v1.RedriveDeadLettersRequest;
+import io.millrace.protocol.v1.ShareGroupSummary;
 import io.millrace.schema.WireFormat.Part;
 import java.util.ArrayList;
 import java.util.List;
@@ -78,6 +81,30 @@ public final class DeadLetterCommands extends CommandGroup {
         public String toString() {
             return (topic.isEmpty() ? "" : topic + ":") + partition + ":" + offset;
         }
+    }
+
+    /**
+     * Warns if a topic is itself a dead-letter queue, and returns whether it is. Alerts and SQS's tools name that queue,
+     * but these commands do not cover the messages that wait in it.
+     */
+    private static boolean warnOfDeadLetterQueue(MillraceClient client, Console console, String topic) {
+        List<ShareGroupSummary> groups;
+        try {
+            groups = client.call(QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
+                    .getGroupsList();
+        } catch (MillraceException _) {
+            return false; // The command itself does not need the coordinators of other groups.
+        }
+        List<String> sources = groups.stream()
+                .filter(group -> group.getDeadLetterTopic().equals(topic))
+                .map(ShareGroupSummary::getGroup)
+                .sorted()
+                .toList();
+        if (!sources.isEmpty()) {
+            console.warn(List.of(topic + " is the dead-letter queue of " + String.join(", ", sources)
+                    + ". This command leaves out the messages in it. Name the queue that they came from instead."));
+        }
+        return !sources.isEmpty();
     }
 
     /** The choice of a dead-letter queue that a group no longer names. */
@@ -163,7 +190,7 @@ public final class DeadLetterCommands extends CommandGroup {
             }
             if (found.isEmpty() && topic.endsWith(TopicName.DEAD_LETTER_SUFFIX)) {
                 console.warn(List.of("to list the records in " + topic + ", name the original topic, without .dlq"));
-            } else if (found.isEmpty() && group.isEmpty()) {
+            } else if (found.isEmpty() && !warnOfDeadLetterQueue(client, console, topic) && group.isEmpty()) {
                 console.warn(List.of(topic + " has no open dead letters. If a share group of another name has the"
                         + " setting dead.letter.topic, add --group."));
             }
@@ -306,6 +333,9 @@ public final class DeadLetterCommands extends CommandGroup {
         private void redriveAll(MillraceClient client) {
             boolean hasNone = queue.name.isEmpty()
                     && client.queueAdmin().listDeadLetters(group(), topic, 1).isEmpty();
+            if (hasNone) {
+                warnOfDeadLetterQueue(client, console, topic);
+            }
             var request = RedriveDeadLettersRequest.newBuilder()
                     .setGroup(group())
                     .setTopic(topic)
@@ -339,6 +369,7 @@ public final class DeadLetterCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
+            warnOfDeadLetterQueue(client, console, topic);
             var request = PurgeDeadLettersRequest.newBuilder()
                     .setGroup(group())
                     .setTopic(topic)

@@ -456,6 +456,12 @@ class WorkQueueTest {
 
         assertThat(cli("dlq list parcels")).containsPattern("returns:0:1 +parcels +0:1 +k +1 +.*127.0.0.1 +torn");
         assertThat(cli("dlq show parcels returns:0:1 --format %v")).isEqualTo("b");
+        admin.addTopics("returns", List.of("returns"));
+        for (String command : List.of("list", "redrive", "purge")) {
+            err.reset();
+            cli("dlq " + command + " returns");
+            assertThat(err.toString(UTF_8)).contains("returns is the dead-letter queue of customs, parcels");
+        }
         cli("dlq redrive parcels --id returns:0:1");
         assertThat(cli("dlq redrive parcels")).isEqualTo("moved 1 dead letter from returns to parcels\n");
         assertThat(cli("queue consume parcels -n 2 -g parcels --format %o%v%h")).isEqualTo("2b3a");
