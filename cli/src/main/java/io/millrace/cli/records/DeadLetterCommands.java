@@ -90,7 +90,8 @@ public final class DeadLetterCommands extends CommandGroup {
     private static boolean warnOfDeadLetterQueue(MillraceClient client, Console console, String topic) {
         List<ShareGroupSummary> groups;
         try {
-            groups = client.call(QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
+            groups = client.call(
+                            QueueServiceGrpc.getListShareGroupsMethod(), ListShareGroupsRequest.getDefaultInstance())
                     .getGroupsList();
         } catch (MillraceException _) {
             return false; // The command itself does not need the coordinators of other groups.

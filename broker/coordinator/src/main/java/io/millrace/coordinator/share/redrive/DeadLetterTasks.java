@@ -291,7 +291,8 @@ public final class DeadLetterTasks {
 
     private Progress progressOf(StoredDeadLetterTask task) {
         return unstored.computeIfAbsent(
-                task.getSummary().getId(), _ -> new Progress(task.getRemaining(0).getOffset()));
+                task.getSummary().getId(),
+                _ -> new Progress(task.getRemaining(0).getOffset()));
     }
 
     /** The division of the letters of one selection. */
@@ -326,7 +327,8 @@ public final class DeadLetterTasks {
                     summary.getId(), context.nowMillis() + Math.ceilDiv(SECOND_MILLIS * step.taken.size(), rate));
         }
         tasks.update(summary.getId(), changed -> {
-            if (progress.skippedKeys.isEmpty() || progress.nextOffset == task.getRemaining(0).getEndOffset()) {
+            if (progress.skippedKeys.isEmpty()
+                    || progress.nextOffset == task.getRemaining(0).getEndOffset()) {
                 unstored.remove(summary.getId());
                 changed.getRemainingBuilder(0).setOffset(progress.nextOffset);
                 withoutEmptyRanges(changed).getSummaryBuilder().setSkipped(summary.getSkipped() + progress.skipped);
@@ -338,9 +340,13 @@ public final class DeadLetterTasks {
 
     /** Divides the letters of a selection, and advances the progress past them. */
     private Step divide(
-            StoredDeadLetterTask task, ShareResult.LettersSelected selected, UnfinishedOffsets unfinished, Progress progress) {
+            StoredDeadLetterTask task,
+            ShareResult.LettersSelected selected,
+            UnfinishedOffsets unfinished,
+            Progress progress) {
         Step step = new Step();
-        progress.nextOffset = Math.min(selected.nextOffset(), task.getRemaining(0).getEndOffset());
+        progress.nextOffset =
+                Math.min(selected.nextOffset(), task.getRemaining(0).getEndOffset());
         int lettersMax = stepLettersMax(task);
         for (SelectedLetter letter : selected.letters()) {
             long offset = letter.message().getOffset();
