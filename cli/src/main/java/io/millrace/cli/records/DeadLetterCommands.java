@@ -370,7 +370,7 @@ public final class DeadLetterCommands extends CommandGroup {
 
         @Override
         protected void run(MillraceClient client) {
-            warnOfDeadLetterQueue(client, console, topic);
+            boolean isDeadLetterQueue = warnOfDeadLetterQueue(client, console, topic);
             var request = PurgeDeadLettersRequest.newBuilder()
                     .setGroup(group())
                     .setTopic(topic)
@@ -378,6 +378,9 @@ public final class DeadLetterCommands extends CommandGroup {
             var response = client.call(QueueServiceGrpc.getPurgeDeadLettersMethod(), request.build());
             if (response.hasTask()) {
                 DeadLetterTaskCommands.await(client, console, response.getTask());
+            } else if (isDeadLetterQueue) {
+                console.print(
+                        "the messages in " + topic + " stay; only its own dead letters, if any, were discarded\n");
             } else {
                 console.print("purged the dead letters of " + topic + " for " + group() + "\n");
             }

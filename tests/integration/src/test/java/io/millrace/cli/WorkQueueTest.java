@@ -459,7 +459,7 @@ class WorkQueueTest {
         admin.addTopics("returns", List.of("returns"));
         for (String command : List.of("list", "redrive", "purge")) {
             err.reset();
-            cli("dlq " + command + " returns");
+            assertThat(cli("dlq " + command + " returns")).doesNotContain("purged", "redriving");
             assertThat(err.toString(UTF_8)).contains("returns is the dead-letter queue of customs, parcels");
         }
         cli("dlq redrive parcels --id returns:0:1");
