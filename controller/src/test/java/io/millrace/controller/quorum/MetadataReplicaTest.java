@@ -54,6 +54,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -706,7 +707,9 @@ class MetadataReplicaTest {
                 new RaftEvent.Quarantined(),
                 new RaftEvent.Failed("enough"));
         assertThat(events.stream().<Class<?>>map(Object::getClass))
-                .containsExactlyInAnyOrder(RaftEvent.class.getPermittedSubclasses());
+                .containsExactlyInAnyOrderElementsOf(Stream.of(RaftEvent.class.getPermittedSubclasses())
+                        .flatMap(kind -> Stream.of(kind.getPermittedSubclasses()))
+                        .toList());
 
         events.forEach(owner::tell);
 
