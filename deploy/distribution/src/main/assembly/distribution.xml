@@ -39,6 +39,7 @@
         <include>partition/src/test/java/io/millrace/partition/replica/PartitionActorTest.java</include>
         <include>raft/src/test/java/io/millrace/raft/runtime/RaftActorTest.java</include>
         <include>controller/src/test/java/io/millrace/controller/ControllerTest.java</include>
+        <include>tests/cluster/sqs/terraform/main.tf</include>
         <include>samples/**</include>
         <include>testkit/README.md</include>
       </includes>
