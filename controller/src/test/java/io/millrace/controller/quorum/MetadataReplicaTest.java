@@ -158,9 +158,7 @@ class MetadataReplicaTest {
             return broken
                     ? CompletableFuture.failedFuture(new IOException("bad sector"))
                     : CompletableFuture.completedFuture(
-                            fromIndex > entries.size()
-                                    ? List.of()
-                                    : List.copyOf(entries.subList((int) fromIndex - 1, (int) fromIndex)));
+                            fromIndex > entries.size() ? List.of() : List.of(entries.get((int) fromIndex - 1)));
         }
 
         @Override

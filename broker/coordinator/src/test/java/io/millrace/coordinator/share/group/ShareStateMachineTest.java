@@ -1046,8 +1046,10 @@ class ShareStateMachineTest {
         join(Map.of("auto.offset.reset", "latest"));
         assertThat(completions)
                 .extracting(StateChange.Completion::reply)
-                .containsExactly(reply().setJoined(
-                                ShareReply.Joined.newBuilder().setReady(true).setHeartbeatMillis(5_000))
+                .containsExactly(reply().setJoined(ShareReply.Joined.newBuilder()
+                                .setReady(true)
+                                .setHeartbeatMillis(5_000)
+                                .setHasSpareRetry(true))
                         .build());
         produce(0, 1);
         assertThat(acquire("a", 5)).containsExactly(2L);
