@@ -367,15 +367,15 @@ class WorkQueueTest {
 
     @Test
     void queueThatNoWorkerHasReadShowsItsBacklog() {
-        cli("topic create unread --partitions 1 --config retention.share.groups=idle");
+        cli("topic create untouched --partitions 1 --config retention.share.groups=idle");
         cli("topic create added");
-        send("unread", "k", "a");
+        send("untouched", "k", "a");
         send("added", "k", "b");
         cli("queue configure idle --create --topic added");
 
         assertThat(cli("queue list")).containsPattern("\nidle +0 +false +2 +\\d+ ?s +0 +2 +0 +0\n");
-        assertThat(cli("queue describe idle")).contains("Oldest message: ").containsPattern("\nunread-0 +0 +1 ");
-        assertThat(cli("queue purge idle --topic unread")).contains("deletes their records");
+        assertThat(cli("queue describe idle")).contains("Oldest message: ").containsPattern("\nuntouched-0 +0 +1 ");
+        assertThat(cli("queue purge idle --topic untouched")).contains("deletes their records");
         admin.addTopics("second", List.of("added"));
         assertThat(admin.groupTotals("second").visible()).isOne();
     }
@@ -420,7 +420,8 @@ class WorkQueueTest {
                                 + Objects.requireNonNull(it.value()).toUtf8())
                         .startsWith("__dlq.original.id=7", "colour=red")
                         .contains("__dlq.errors.group=jobs.fifo", "__dlq.delivery.count=1")
-                        .hasSize(10);
+                        .anyMatch(header -> header.startsWith("__dlq.topic.uuid="))
+                        .hasSize(11);
             }
         }
     }
