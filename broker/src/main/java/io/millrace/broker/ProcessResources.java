@@ -123,7 +123,8 @@ final class ProcessResources implements AutoCloseable {
             closers.push(audit::flush);
             this.listeners = BrokerListeners.open(settings, this::clusterId, tls, age, memory);
             closers.push(listeners::close);
-            closers.push(this::announceLastPosition);
+            announcePosition();
+            closers.push(this::announcePosition);
             listeners.enforceRevocations(metadata);
             this.progress = new ProgressMonitor(
                     new ProgressMonitor.Sources(dataDirectory, diskOperations, listeners.peers(), metadata),
@@ -145,8 +146,12 @@ final class ProcessResources implements AutoCloseable {
         }
     }
 
-    /** Lets the peers recognize even a copy that was taken just before a graceful stop. */
-    private void announceLastPosition() {
+    /**
+     * Makes the directory's position durable, so that heartbeats carry it without waiting for the periodic flush. At the
+     * start, this lets the peers recognize a copy from an earlier run, however short this one is. At a graceful stop, it
+     * covers a copy from the last seconds, unless a peer closes its connection before it has read the heartbeat.
+     */
+    private void announcePosition() {
         try {
             replicaTable.flush();
             listeners.peers().pushHeartbeats();
